@@ -16,6 +16,7 @@ import cql_logins
 import cql_verbs
 import dead_nodes
 import discovery
+import drills
 import emergencies
 import gates
 import logins
@@ -45,7 +46,7 @@ NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedu
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
 NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
-NIGHTLY += restore_indexes.LONG
+NIGHTLY += restore_indexes.LONG + drills.LONG
 NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS

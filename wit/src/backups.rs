@@ -42,6 +42,13 @@ pub struct BackupContext {
     /// A server runs the job. The command should then remove a ring's last complete backup only if
     /// an argument with `needs-approval` allows that.
     pub has_approvals: bool,
+    /// The `node` of the last drill that passed, so that the next can take another.
+    #[serde(skip_serializing_if = "is_default")]
+    pub last_drilled: Option<String>,
+    /// The `replication` map of each keyspace that is not local to a node, as in CQL.
+    #[serde(skip_serializing_if = "is_default")]
+    pub replication:
+        alloc::collections::BTreeMap<String, alloc::collections::BTreeMap<String, String>>,
 }
 
 /// The state of another job, which shows whether that job may still need its snapshots.
@@ -67,6 +74,20 @@ pub enum BackupReport {
     Made {
         /// `false` if the backup lacks keyspaces, tables or nodes, and so never counts.
         complete: bool,
+    },
+    /// Tables get old data, so the repairs that began before this report no longer count.
+    Restored {
+        /// Each is `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
+        #[serde(default, skip_serializing_if = "is_default")]
+        tables: Vec<String>,
+    },
+    /// This job, which has the role `drill`, begins to restore a node's part of a backup. The drill
+    /// has passed once the job is done.
+    Drill {
+        /// The name of the backup.
+        tag: String,
+        /// The address of the node whose part it is.
+        node: String,
     },
     /// The state of earlier backups has changed.
     Changed {

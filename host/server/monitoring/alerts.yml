@@ -173,6 +173,14 @@ groups:
           summary: The last complete backup of {{ $labels.cluster }} is too old.
           description: Run `quorate schedule list -c {{ $labels.cluster }}`.
 
+      - alert: QuorateDrillOverdue
+        expr: quorate_drill_overdue == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The last restore drill of {{ $labels.cluster }} has failed or is too old.
+          description: Run `quorate repairs status -c {{ $labels.cluster }}`.
+
       - alert: QuorateCheckHasFindings
         expr: quorate_check_findings > 0
         for: 5m

@@ -331,6 +331,21 @@ tests:
               summary: The last complete backup of prod is too old.
               description: Run `quorate schedule list -c prod`.
 
+  - name: QuorateDrillOverdue
+    interval: 1m
+    input_series:
+      - series: quorate_drill_overdue{cluster="prod"}
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateDrillOverdue, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateDrillOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod}
+            exp_annotations:
+              summary: The last restore drill of prod has failed or is too old.
+              description: Run `quorate repairs status -c prod`.
+
   - name: QuorateCheckHasFindings
     interval: 1m
     input_series:

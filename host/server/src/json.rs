@@ -102,6 +102,8 @@ pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> r
         repairs: coverage.status.report(&cluster.name),
         backup_deadline: coverage.backup_deadline.map(Timestamp::new),
         backup_overdue: coverage.is_backup_overdue(),
+        drill_deadline: coverage.drill_deadline.map(Timestamp::new),
+        drill_overdue: coverage.is_drill_overdue(),
     }
 }
 

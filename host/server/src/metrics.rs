@@ -12,7 +12,7 @@ use std::{
 };
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 38] = [
+const METRICS: [(&str, &str); 42] = [
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
@@ -35,6 +35,10 @@ const METRICS: [(&str, &str); 38] = [
     ("repair_deadline_timestamp_seconds", "Time from which a table of the keyspace is overdue."),
     ("backup_complete_timestamp_seconds", "Start of the cluster's last complete backup."),
     ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
+    ("drill_passed_timestamp_seconds", "Start of the cluster's last restore drill that passed."),
+    ("drill_duration_seconds", "Duration of the cluster's last restore drill that passed."),
+    ("drill_failed", "1 if the cluster's last restore drill has failed."),
+    ("drill_overdue", "1 if drills are scheduled, and the last one has failed or is too old."),
     ("check_findings", "Findings of the checks that have an alarm, by command."),
     ("findings", "Findings of self-healing that have not ended, by rule and state."),
     ("heal_breaker_tripped", "1 if no rule acts until an admin resets the breaker."),
@@ -129,6 +133,12 @@ impl Samples {
             self.add("backup_complete_timestamp_seconds", &[own], (backup.began_at / 1000) as f64);
         }
         self.add("backup_overdue", &[own], coverage.is_backup_overdue());
+        if let Some(drill) = &status.drills.last_passed {
+            self.add("drill_passed_timestamp_seconds", &[own], (drill.began_at / 1000) as f64);
+            self.add("drill_duration_seconds", &[own], (drill.duration_ms() / 1000) as f64);
+        }
+        self.add("drill_failed", &[own], status.drills.failed_at().is_some());
+        self.add("drill_overdue", &[own], coverage.is_drill_overdue());
     }
 
     fn add_healing(&mut self, fleet: &Fleet, caller: &Token) {

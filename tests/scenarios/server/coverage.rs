@@ -4,7 +4,7 @@ use crate::{
     backup::upload_command,
     backup_store::create_store,
     repair_status::{spec_with_cql, table},
-    test_env::TestEnv,
+    test_env::{TestEnv, write_script},
 };
 use quorate_sim::{SimRelease, SimSpec};
 use serde_json::Value;
@@ -49,7 +49,7 @@ async fn check_drill_alarm(server: &ServerEnv, store: &str) {
     server.run(&drill).await.code(1).assert_stderr("has no jamm");
     server.wait_for_log("prod: the restore drill has failed").await;
     std::fs::write(sim.disk(1).home().join("lib/jamm-1.jar"), "classes").unwrap();
-    server.env.install_program("java", "exit 0");
+    write_script(&sim.home(1).with_file_name("bin").join("java"), "exit 0");
     server.run(&drill).await.code(0);
     server.wait_for_log("prod: the alarm of the restore drill has ended").await;
     server.run("repairs status -c prod").await.assert_stdout("ago, passed in");

@@ -2,7 +2,7 @@
 use crate::history_rows::{HistoryChange, HistoryError, unreadable};
 use quorate_journal::{
     FoldError, JobView, JournalEntry, Record,
-    coverage::{BackupReports, ChangedBackups},
+    coverage::{BackupReports, ChangedBackups, RepairCycle},
 };
 use quorate_ports::{JobId, StoreError};
 use quorate_sql::{Connection, sql};
@@ -88,6 +88,17 @@ impl QueuedJob<'_> {
         }
     }
 
+    /// Applies the records that the cycle does not have yet.
+    fn advance(&self, mut cycle: RepairCycle) -> Result<RepairCycle, HistoryError> {
+        loop {
+            let page = self.read(cycle.next_seq, PAGE_SIZE)?;
+            if page.is_empty() {
+                return Ok(cycle);
+            }
+            page.iter().for_each(|entry| cycle.apply(entry));
+        }
+    }
+
     fn add(&self, database: &mut dyn Connection) -> Result<(), HistoryError> {
         let query = "SELECT seq FROM history_queue WHERE job = $1 ORDER BY seq";
         let queued: Vec<u64> = database.query(sql!(query, &self.job.0))?.column()?;
@@ -117,17 +128,28 @@ impl QueuedJob<'_> {
         }
         let delete = "DELETE FROM history_queue WHERE job = $1 AND seq <= $2";
         let dequeue = sql!(delete, &self.job.0, queued.last().copied());
-        if !needs_fold && repairs.is_empty() || rings.is_empty() {
+        let new_cycle = RepairCycle::new(definition);
+        if !needs_fold && new_cycle.is_none() && repairs.is_empty() || rings.is_empty() {
             return Ok(database.query(dequeue).map(drop)?);
         }
         loop {
             let mut change = HistoryChange::begin(database, &rings)?;
+            if let Some(cycle) = change.history.cycles.get(self.job).or(new_cycle.as_ref()) {
+                let cycle = self.advance(cycle.clone())?;
+                change.history.cycles.set(cycle);
+            }
+            for (tables, at) in &reports.restores {
+                change.history.add_restore(tables, *at);
+            }
             for (repaired, at) in &repairs {
                 let of_keyspace = change.repairs_of(database, &repaired.keyspace)?;
                 of_keyspace.add(topology.partitioner, repaired, *at);
             }
             if let Some(backup) = view.as_ref().and_then(|view| reports.complete_backup(view)) {
                 change.history.add_backup(backup);
+            }
+            if let Some(drill) = &reports.drill.result {
+                change.history.drills.add(drill);
             }
             for changed in reports.changes.iter().filter(|changed| changed.ring.is_none()) {
                 change.history.change_backups(changed);

@@ -1,5 +1,7 @@
 //! Checks that the roles, choices and scheduled defaults of a manifest fit their arguments.
-use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ArgumentRole::*, Manifest};
+use quorate_contract::{
+    Argument, ArgumentKind, ArgumentRole, ArgumentRole::*, Manifest, Permission,
+};
 
 /// Help and forms list all choices.
 const MAX_CHOICES: usize = 100;
@@ -8,12 +10,12 @@ const MAX_CHOICES: usize = 100;
 const SHARED: [ArgumentRole; 7] =
     [Identifier, ReplicationFactor, Keyspaces, NarrowsScope, OnlyReads, NeverSaved, ChoosesSeeds];
 const OF_ANY_KIND: [ArgumentRole; 3] = [NarrowsScope, NeverSaved, ChoosesSeeds];
-const OF_FLAGS: [ArgumentRole; 5] =
-    [JsonOutput, AllowRackChange, NoAuth, PurgesData, DeletesMachines];
+const OF_FLAGS: [ArgumentRole; 6] =
+    [JsonOutput, AllowRackChange, NoAuth, PurgesData, DeletesMachines, AsksToContinue];
 
 /// The roles of a single text that the host itself uses, and that is therefore no plain name.
-const READ_BY_HOST: [ArgumentRole; 8] =
-    [Service, ConfDir, Store, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
+const READ_BY_HOST: [ArgumentRole; 9] =
+    [Service, ConfDir, Store, StoreKey, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
 
 /// Checks all roles of a command. Without `roles`, those of its arguments have no effect.
 pub(crate) fn check_roles(manifest: &Manifest) -> Result<(), String> {
@@ -45,6 +47,8 @@ fn unmet_need(
     let is_read = READ_BY_HOST.contains(&role);
     let has_other_role = argument.roles.iter().any(|other| ![role, NeverSaved].contains(other));
     let holders = manifest.arguments.iter().filter(|other| other.roles.contains(&role));
+    let needs_secret = [AdminPassword, StoreKey].contains(&role);
+    let may_reveal = manifest.permissions.contains(&Permission::RemoteSecrets);
     let needs = [
         (!SHARED.contains(&role) && holders.count() > 1, "be the only one with that role"),
         (OF_FLAGS.contains(&role) && !is_flag, "be a flag"),
@@ -55,8 +59,10 @@ fn unmet_need(
         (is_read && has_other_role, "have no other role"),
         // Otherwise the command would drain a node, and then be denied the stop.
         (role == Service && !argument.program && !manifest.programs.is_empty(), "be a `program`"),
-        (role == AdminPassword && !argument.secret, "be `secret`"),
-        (role != AdminPassword && needs_text && argument.secret, "not be `secret`"),
+        (needs_secret && !argument.secret, "be `secret`"),
+        (!needs_secret && needs_text && argument.secret, "not be `secret`"),
+        // The operator does not type a saved key, so the grant is the only consent.
+        (role == StoreKey && !may_reveal, "come with the permission `remote-secrets`"),
         (role == NewHost && !argument.new_hosts, "be `new-hosts`"),
         (role == Confirmation && argument.default.is_some(), "have no default"),
     ];
@@ -85,13 +91,13 @@ pub(crate) fn check_values(argument: &Argument) -> Result<(), String> {
             "may have at most {MAX_CHOICES} `choices`, each of 1 to 64 letters, digits, _, - and ."
         ));
     }
-    let classed =
-        Vec::from_iter(argument.reading_values.iter().chain(&argument.irreversible_values));
+    let classed = [&argument.reading_values, &argument.irreversible_values, &argument.drill_values];
     let is_single_text = *kind == ArgumentKind::Text && !argument.repeated && !argument.tunable;
-    if classed.iter().any(|value| is_operators || !is_single_text || !is_word(value)) {
+    if classed.into_iter().flatten().any(|value| is_operators || !is_single_text || !is_word(value))
+    {
         return Err(
-            "has `reading-values` or `irreversible-values`, so it must be one plain word, \
-                    and not `tunable`"
+            "has `reading-values`, `irreversible-values` or `drill-values`, so it must be \
+             one plain word, and not `tunable`"
                 .into(),
         );
     }
@@ -141,6 +147,8 @@ mod tests {
             (json!({"roles": ["conf-dir", "identifier"]}), "no other role"),
             (json!({"roles": ["confirmation"], "default": "prod"}), "no default"),
             (json!({"roles": ["admin-password"]}), "be `secret`"),
+            (json!({"roles": ["store-key"]}), "be `secret`"),
+            (json!({"roles": ["store-key"], "secret": true}), "`remote-secrets`"),
             (json!({"choices": ["sh"], "program": true}), "only a plain text"),
             (json!({"choices": ["a b"]}), "letters"),
             (json!({"reading-values": ["list"], "tunable": true}), "one plain word"),

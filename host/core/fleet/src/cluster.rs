@@ -85,6 +85,9 @@ pub struct Cluster {
     /// Its backup was last reported as overdue.
     #[serde(default)]
     pub is_backup_overdue: bool,
+    /// Its restore drill was last reported as failed or overdue.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub is_drill_overdue: bool,
     /// The checks whose latest result has findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub check_alarms: Vec<CheckAlarm>,

@@ -5,6 +5,7 @@ use crate::{
     record::Record,
     schedule::Schedule,
 };
+use quorate_contract::CommandRole;
 use quorate_spec::CommandRoles;
 
 /// Returns `true` if the schedule backs up all keyspaces on all nodes of the cluster.
@@ -21,6 +22,14 @@ fn makes_complete_backups(schedule: &Schedule, cluster: &Cluster) -> bool {
         && roles().is_full_backup(is_given)
 }
 
+fn runs_drills(schedule: &Schedule, cluster: &Cluster) -> bool {
+    let is_given = |name: &str, value: &str| {
+        schedule.spec.request.arguments.get(name).is_some_and(|given| given.texts() == [value])
+    };
+    schedule.spec.cluster == cluster.name
+        && schedule.roles.as_ref().is_some_and(|roles| roles.has_with(CommandRole::Drill, is_given))
+}
+
 /// Returns the schedule's second slot after the last backup, which leaves the first one a whole
 /// interval to succeed. A deadline of the schedule can only postpone that.
 fn deadline_of(schedule: &Schedule, last_backup: Option<u64>) -> Option<u64> {
@@ -35,6 +44,18 @@ impl Fleet {
     pub fn backup_deadline(&self, cluster: &Cluster, last_backup: Option<u64>) -> Option<u64> {
         let own = self.schedules.values().filter(|it| makes_complete_backups(it, cluster));
         own.filter_map(|schedule| deadline_of(schedule, last_backup)).min()
+    }
+
+    /// Like [`Self::backup_deadline`], for the last restore drill that passed.
+    pub fn drill_deadline(&self, cluster: &Cluster, last_passed: Option<u64>) -> Option<u64> {
+        let own = self.schedules.values().filter(|schedule| runs_drills(schedule, cluster));
+        own.filter_map(|schedule| deadline_of(schedule, last_passed)).min()
+    }
+
+    /// Returns the record of a cluster's drill alarm, if that differs from the recorded one.
+    pub fn drill_record(&self, name: &str, is_overdue: bool) -> Option<Record> {
+        (self.clusters.get(name)?.is_drill_overdue != is_overdue)
+            .then(|| Record::DrillAlarm { cluster: name.into(), is_overdue })
     }
 
     /// Returns the record that reports the end of a cluster's scheduled backups, if that follows

@@ -246,6 +246,9 @@ impl Fleet {
             Record::RepairAlarm { cluster, alarm } => {
                 self.change_cluster(cluster, |it| it.repair_alarm.clone_from(alarm));
             }
+            Record::DrillAlarm { cluster, is_overdue } => {
+                self.change_cluster(cluster, |cluster| cluster.is_drill_overdue = *is_overdue);
+            }
             Record::BackupAlarm { cluster, is_overdue } => {
                 self.change_cluster(cluster, |it| it.is_backup_overdue = *is_overdue);
             }

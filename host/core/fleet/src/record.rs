@@ -106,6 +106,8 @@ pub enum Record {
     RepairAlarm { cluster: String, alarm: RepairAlarm },
     /// A cluster's last complete backup has become too old, or no longer is.
     BackupAlarm { cluster: String, is_overdue: bool },
+    /// A cluster's restore drill has failed or become too old, or that has ended.
+    DrillAlarm { cluster: String, is_overdue: bool },
     /// A cluster has lost its last schedule of complete backups, and with it their alarm.
     BackupUnscheduled { cluster: String, schedule: String },
     /// A check has reported findings, or its alarm has ended.
@@ -164,6 +166,7 @@ impl Record {
             | Self::StressStopped { cluster }
             | Self::RepairAlarm { cluster, .. }
             | Self::BackupAlarm { cluster, .. }
+            | Self::DrillAlarm { cluster, .. }
             | Self::CheckAlarm { cluster, .. }
             | Self::BackupUnscheduled { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),

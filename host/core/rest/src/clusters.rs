@@ -132,4 +132,8 @@ pub struct Coverage {
     /// Null without a schedule.
     pub backup_deadline: Option<Timestamp>,
     pub backup_overdue: bool,
+    /// Null without a schedule.
+    pub drill_deadline: Option<Timestamp>,
+    /// Drills are scheduled, and the last one has failed or is too old.
+    pub drill_overdue: bool,
 }

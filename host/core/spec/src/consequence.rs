@@ -28,11 +28,12 @@ impl Consequence {
         policy: &Policy,
     ) -> Self {
         let is_on = |name| matches!(value(name).as_deref(), Some("true" | "yes"));
-        let is_given = |(name, text): (&str, &str)| value(name).as_deref() == Some(text);
-        let has = |role| roles.has(role) || roles.values_with(role).any(is_given);
+        let is_given = |name: &str, text: &str| value(name).as_deref() == Some(text);
+        let has = |role| roles.has_with(role, is_given);
         let is_irreversible = |StagePolicy { planned, .. }: &StagePolicy| {
             planned.no_way_back.is_some()
                 || planned.risks_data
+                || planned.removes_backups
                 || planned.change.is_some()
                 || planned.cluster_change == Some(ClusterChange::Delete)
         };

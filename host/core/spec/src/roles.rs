@@ -93,6 +93,12 @@ impl CommandRoles {
         self.command.contains(&role)
     }
 
+    /// Returns `true` if the command has this role, always or by the value of an argument.
+    /// `is_given` takes an argument's name and a value.
+    pub fn has_with(&self, role: CommandRole, is_given: impl Fn(&str, &str) -> bool) -> bool {
+        self.has(role) || self.values_with(role).any(|(name, value)| is_given(name, value))
+    }
+
     /// Returns `true` if the argument of this name has this role.
     pub fn argument_has(&self, name: &str, role: ArgumentRole) -> bool {
         self.arguments.get(name).is_some_and(|roles| roles.contains(&role))
@@ -173,7 +179,8 @@ impl CommandRoles {
             Permission::ExceptionFlags,
         ];
         let needed = listed.into_iter().filter(|permission| !self.scope(*permission).is_empty());
-        let is_backup = self.is_declared && self.has(CommandRole::Backup);
+        let is_backup = self.is_declared && self.has(CommandRole::Backup)
+            || self.has_with(CommandRole::Drill, |_, _| true);
         needed.chain(is_backup.then_some(Permission::ReportBackups)).collect()
     }
 
@@ -207,7 +214,8 @@ fn roles_of_values(argument: &Argument) -> Option<(String, BTreeMap<String, Comm
     let with = |role| move |value: &String| (value.clone(), role);
     let reading = argument.reading_values.iter().map(with(CommandRole::OnlyReads));
     let irreversible = argument.irreversible_values.iter().map(with(CommandRole::Irreversible));
-    let roles = BTreeMap::from_iter(reading.chain(irreversible));
+    let drill = argument.drill_values.iter().map(with(CommandRole::Drill));
+    let roles = BTreeMap::from_iter(reading.chain(irreversible).chain(drill));
     (!roles.is_empty()).then(|| (argument.name.clone(), roles))
 }
 
@@ -237,6 +245,7 @@ pub fn remove_ungranted_roles(manifest: &mut Manifest) -> bool {
     }
     for argument in &mut manifest.arguments {
         argument.reading_values.clear();
+        argument.drill_values.clear();
         for role in std::mem::take(&mut argument.roles) {
             let is_exception = EXCEPTIONS.iter().any(|(exception, _)| *exception == role);
             match role {

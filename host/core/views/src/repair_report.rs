@@ -1,6 +1,6 @@
 //! The JSON of `repairs status`, which is also part of a server's API.
 #![expect(missing_docs, reason = "only a key whose name does not explain it has a description")]
-use crate::Timestamp;
+use crate::{DrillReport, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -19,6 +19,8 @@ pub struct RepairReport {
     pub watched_since: Option<Timestamp>,
     pub tables: Vec<TableRepairs>,
     pub last_backup: Option<LastBackup>,
+    pub last_drill: Option<DrillReport>,
+    pub last_passed_drill: Option<DrillReport>,
 }
 
 /// The newest complete backup of a cluster.
@@ -44,4 +46,12 @@ pub struct TableRepairs {
     pub repaired_percent: u8,
     pub deadline: Option<Timestamp>,
     pub data_centers: BTreeMap<String, Option<Timestamp>>,
+    /// The last restore, unless a complete repair has followed it.
+    pub restored: Option<Timestamp>,
+    /// The repair whose pace is too slow for `gc_grace_seconds`.
+    pub slow_job: Option<String>,
+    /// The time that this repair took, or will take in all.
+    pub slow_job_seconds: Option<u64>,
+    /// The expected end of this repair, unless it is done.
+    pub slow_job_ends: Option<Timestamp>,
 }

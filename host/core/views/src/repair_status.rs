@@ -1,10 +1,10 @@
 //! Renders `repairs status`: one row for each table, the worst first.
 use crate::{
-    LastBackup, RepairReport, TableRepairs, Timestamp, column_layout::table, counted, date_time,
-    duration, timestamp,
+    DrillReport, LastBackup, RepairReport, TableRepairs, Timestamp, column_layout::table, counted,
+    date_time, drill_text, duration, timestamp,
 };
 use quorate_journal::coverage::{
-    ClusterHistory, CompleteBackup, IgnoreReason, RepairState, TableStatus,
+    ClusterHistory, CompleteBackup, Drills, IgnoreReason, RepairState, TableStatus,
 };
 use serde_json::{Value, json};
 
@@ -21,6 +21,8 @@ pub struct RepairStatus {
     pub watched_since: Option<u64>,
     /// The newest complete backup.
     pub last_backup: Option<CompleteBackup>,
+    /// The newest restore drills.
+    pub drills: Drills,
     /// The time of the status.
     pub at: u64,
 }
@@ -50,6 +52,16 @@ pub fn gc_grace_text(seconds: u64) -> String {
 /// of a repair.
 pub fn repair_remarks(status: &TableStatus, time_text: impl Fn(Option<u64>) -> String) -> String {
     let mut remarks = Vec::from_iter(status.ignored.map(|reason| describe(reason).1.to_owned()));
+    if status.restored_at.is_some() {
+        remarks.push(format!("restored {}, and not repaired since", time_text(status.restored_at)));
+    }
+    if let Some(slow) = &status.slow_repair {
+        let (job, time) = (&slow.job, duration(slow.duration_ms));
+        remarks.push(match slow.expected_end {
+            Some(_) => format!("too slow: job {job} needs {time} in all at its present pace"),
+            None => format!("too slow: the last repair took {time} (job {job})"),
+        });
+    }
     if let percent @ 1..100 = status.percent {
         remarks.push(format!("{percent}% of the ring is repaired"));
     }
@@ -79,6 +91,7 @@ impl RepairStatus {
             tables_read_at: history.tables_read_at,
             watched_since: history.watched_since,
             last_backup: history.last_backup.clone(),
+            drills: history.drills.clone(),
             at,
         }
     }
@@ -105,7 +118,9 @@ impl RepairStatus {
 
     /// Explains the deadline of tables without a repair, if there are any.
     pub fn unrepaired_note(&self) -> Option<String> {
-        let is_unrepaired = |it: &&TableStatus| it.deadline.is_some() && it.repaired_at.is_none();
+        let is_unrepaired = |table: &&TableStatus| {
+            table.deadline.is_some() && table.repaired_at.or(table.restored_at).is_none()
+        };
         let count = Some(self.tables.iter().filter(is_unrepaired).count()).filter(|n| *n > 0)?;
         Some(format!(
             "quorate knows no complete repair of {}. The time counts from {} UTC, when it first \
@@ -113,6 +128,25 @@ impl RepairStatus {
             counted(count, "table"),
             date_time(self.watched_since?)
         ))
+    }
+
+    /// Says what to do if a repair is too slow for some tables.
+    pub fn pace_warning(&self) -> Option<String> {
+        let slow = Vec::from_iter(self.tables.iter().filter_map(|row| row.slow_repair.as_ref()));
+        let first = slow.iter().max_by_key(|repair| repair.expected_end)?;
+        let (job, tables) = (&first.job, counted(slow.len(), "table"));
+        Some(match first.expected_end {
+            Some(end) => format!(
+                "at its present pace, job {job} ends in {}, too late for the gc_grace of {tables}; \
+                 check that it runs, and raise its intensity or gc_grace_seconds",
+                duration(end.saturating_sub(self.at))
+            ),
+            None => format!(
+                "the last repair took {}, too long for the gc_grace of {tables}; repair such \
+                 tables in a job of their own, or raise the intensity or gc_grace_seconds",
+                duration(first.duration_ms)
+            ),
+        })
     }
 
     fn age(&self, time: Option<u64>) -> String {
@@ -146,7 +180,7 @@ impl RepairStatus {
         lines.extend(self.problem.iter().map(|why| format!("problem: {why}")));
         for (state, level, risk) in [
             (RepairState::Overdue, "problem", "past gc_grace, so deleted rows may come back"),
-            (RepairState::Due, "warning", "close to gc_grace"),
+            (RepairState::Due, "warning", "due for a repair"),
         ] {
             let mut keyspaces = Vec::from_iter(self.in_state(state).map(|it| it.keyspace.as_str()));
             let tables = counted(keyspaces.len(), "table");
@@ -155,6 +189,7 @@ impl RepairStatus {
                 lines.push(format!("{level}: {tables} {risk}; repair {}", keyspaces.join(", ")));
             }
         }
+        lines.extend(self.pace_warning().map(|text| format!("warning: {text}")));
         lines.extend(self.unrepaired_note().map(|note| format!("note: {note}")));
         lines.push(match &self.last_backup {
             Some(CompleteBackup { began_at, job }) => {
@@ -165,6 +200,13 @@ impl RepairStatus {
                      node; see all backups with `quorate backups list`"
                 .into(),
         });
+        let passed = self.drills.failed_at().and(self.drills.last_passed.as_ref());
+        for (title, drill) in [("last", self.drills.last.as_ref()), ("last good", passed)] {
+            lines.extend(drill.map(|drill| {
+                let (age, text) = (self.age(Some(drill.ended_at)), drill_text(drill));
+                format!("{title} restore drill: {age}, {text} (job {})", drill.job)
+            }));
+        }
         lines.join("\n")
     }
 
@@ -178,6 +220,7 @@ impl RepairStatus {
         let table = |status: &TableStatus| {
             let within = status.data_centers.iter();
             let within = within.map(|(name, time)| (name.clone(), time.map(Timestamp::new)));
+            let slow = status.slow_repair.as_ref();
             TableRepairs {
                 keyspace: status.keyspace.clone(),
                 table: status.table.clone(),
@@ -189,6 +232,10 @@ impl RepairStatus {
                 repaired_percent: status.percent,
                 deadline: status.deadline.map(Timestamp::new),
                 data_centers: within.collect(),
+                restored: status.restored_at.map(Timestamp::new),
+                slow_job: slow.map(|slow| slow.job.0.clone()),
+                slow_job_seconds: slow.map(|slow| slow.duration_ms / 1000),
+                slow_job_ends: slow.and_then(|slow| slow.expected_end).map(Timestamp::new),
             }
         };
         let backup = |backup: &CompleteBackup| LastBackup {
@@ -205,6 +252,8 @@ impl RepairStatus {
             watched_since: self.watched_since.map(Timestamp::new),
             tables: self.tables.iter().map(table).collect(),
             last_backup: self.last_backup.as_ref().map(backup),
+            last_drill: self.drills.last.as_ref().map(DrillReport::new),
+            last_passed_drill: self.drills.last_passed.as_ref().map(DrillReport::new),
         }
     }
 }

@@ -193,6 +193,11 @@ async fn prepare_job(
     filter: &NodeFilter,
 ) -> Result<Option<PreparedJob>, EngineError> {
     let mut new_hosts = request.new_hosts.clone();
+    let member = new_hosts.iter().find(|host| found.topology.by_address(host.address).is_some());
+    if let Some(member) = member.filter(|_| request.is_drill()) {
+        let what = format!("{} is a node of the cluster", member.address);
+        return Err(EngineError::not_started(what).hint("a drill needs a spare host"));
+    }
     // A plan that asks for machines is made again, with a new host for each.
     let (ResolvedHosts { hosts, targets, mut warnings }, nodes, plan) = loop {
         ring_changes::add_new_hosts(&mut found.topology, &new_hosts, &request.stages)?;
@@ -220,7 +225,7 @@ async fn prepare_job(
     let ClusterPolicy { policy, component, strategy } =
         policy::finalize_policy(draft, &request.spec, &found.topology, &hosts)?;
     cluster_changes::check_first_node(&policy)?;
-    match request.is_ringless() {
+    match request.is_ringless() || request.is_drill() {
         true => ringless_jobs::check_policy(&policy)?,
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
@@ -344,6 +349,9 @@ async fn resolve_hosts(
     }
     filter.apply(topology, &mut targets);
     warnings.extend(filter.warnings(topology, &targets));
+    if request.is_drill() {
+        targets.clear();
+    }
     targets.extend(&topology.new_hosts);
     access.cluster.expect_topology(topology, &hosts);
     warnings.extend(

@@ -144,7 +144,12 @@ impl LaunchRequest {
 
     /// Returns `true` if the job runs on its new hosts alone, and reads no ring.
     pub(super) fn is_ringless(&self) -> bool {
-        self.command.manifest().optional_ring && !self.new_hosts.is_empty()
+        self.command.manifest().optional_ring && !self.new_hosts.is_empty() && !self.is_drill()
+    }
+
+    /// Returns `true` if the job reads the ring, but runs only on new hosts that never join it.
+    pub(super) fn is_drill(&self) -> bool {
+        !self.new_hosts.is_empty() && ringless_jobs::is_drill(&self.spec, self.command.manifest())
     }
 
     /// Refuses `--keyspace` if the operator could mistake it for a limit on the command's work. For

@@ -1,13 +1,20 @@
 //! Jobs that run on listed hosts alone, for a cluster whose nodes may all be gone.
 use crate::EngineError;
-use quorate_contract::Manifest;
+use quorate_contract::{CommandRole, Manifest};
 use quorate_schedule::Policy;
-use quorate_spec::{ArgumentValue, Spec};
+use quorate_spec::{ArgumentValue, CommandRoles, Spec};
+
+/// Returns `true` for a drill. It needs the ring, to refuse a member and to find the history.
+pub(super) fn is_drill(spec: &Spec, manifest: &Manifest) -> bool {
+    CommandRoles::of(manifest).has_with(CommandRole::Drill, |name, value| {
+        matches!(spec.arguments.get(name), Some(ArgumentValue::Texts(texts)) if *texts == [value])
+    })
+}
 
 /// Makes the listed hosts the seeds of a request that has none, so that it is valid. No ring is
 /// read from them.
 pub(super) fn name_hosts(spec: &mut Spec, manifest: &Manifest) {
-    if !manifest.optional_ring || !spec.targets.seeds.is_empty() {
+    if !manifest.optional_ring || !spec.targets.seeds.is_empty() || is_drill(spec, manifest) {
         return;
     }
     for argument in manifest.arguments.iter().filter(|it| it.new_hosts) {

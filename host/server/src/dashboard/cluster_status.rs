@@ -203,7 +203,7 @@ impl<'a> ClusterStatus<'a> {
             (ring_error.is_some(), Condition::CannotCheck),
             (schedules.iter().any(|schedule| schedule.is_overdue), Condition::Overdue),
             (!cluster.repair_alarm.overdue.is_empty(), Condition::Overdue),
-            (cluster.is_backup_overdue, Condition::Overdue),
+            (cluster.is_backup_overdue || cluster.is_drill_overdue, Condition::Overdue),
             (!cluster.check_alarms.is_empty(), Condition::CheckFindings),
             (!cluster.repair_alarm.due.is_empty(), Condition::RepairDue),
             (has_task(|it| it.approval.is_some()), Condition::NeedsApproval),

@@ -286,6 +286,13 @@ impl Event {
                 };
                 event("backup-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
             }
+            Record::DrillAlarm { is_overdue, .. } => {
+                let text = match is_overdue {
+                    true => "the restore drill has failed or is overdue",
+                    false => "the alarm of the restore drill has ended",
+                };
+                event("drill-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
+            }
             Record::BackupUnscheduled { schedule, .. } => {
                 let text = format!(
                     "schedule {schedule} was the last that made complete backups; without one, \

@@ -9,6 +9,8 @@ pub(crate) struct CoverageSnapshot {
     pub(crate) status: RepairStatus,
     /// The time from which the backup is overdue; `None` without a schedule for complete backups.
     pub(crate) backup_deadline: Option<u64>,
+    /// The same for the restore drill. A failed drill is overdue at once.
+    pub(crate) drill_deadline: Option<u64>,
 }
 
 impl CoverageSnapshot {
@@ -23,7 +25,14 @@ impl CoverageSnapshot {
         // A cluster that has lost all of its backups cannot wait for the schedule's second slot.
         let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);
         let backup_deadline = fleet.backup_deadline(cluster, last_backup).map(|at| at.min(lost_at));
-        Self { backup_deadline, status, history }
+        let last_passed = history.drills.last_passed.as_ref().map(|drill| drill.began_at);
+        let failed_at = history.drills.failed_at().unwrap_or(u64::MAX);
+        let drill_deadline = fleet.drill_deadline(cluster, last_passed).map(|at| at.min(failed_at));
+        Self { backup_deadline, drill_deadline, status, history }
+    }
+
+    pub(crate) fn is_drill_overdue(&self) -> bool {
+        self.drill_deadline.is_some_and(|deadline| deadline <= self.status.at)
     }
 
     pub(crate) fn is_backup_overdue(&self) -> bool {

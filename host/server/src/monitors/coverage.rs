@@ -86,7 +86,7 @@ async fn load(
 
 /// Publishes the status of these clusters, and records the alarms that begin or end.
 async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistory>>) {
-    let mut alarms = Vec::new();
+    let (mut alarms, mut drills) = (Vec::new(), Vec::new());
     for (name, history) in histories {
         let fleet = state.fleet();
         let Some(cluster) = fleet.clusters.get(&name).filter(|it| state.leads(it)) else {
@@ -95,11 +95,13 @@ async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistor
         let snapshot = CoverageSnapshot::new(&fleet, cluster, history, state.now());
         let repairs = snapshot.repair_alarm().unwrap_or_else(|| cluster.repair_alarm.clone());
         alarms.push((name.clone(), repairs, snapshot.is_backup_overdue()));
+        drills.push((name.clone(), snapshot.is_drill_overdue()));
         lock(&state.live.coverage).insert(name, Arc::new(snapshot));
     }
     let decide = move |fleet: &Fleet, _| {
         let changes = alarms.iter().map(|(name, it, late)| fleet.coverage_records(name, it, *late));
-        changes.flatten().collect()
+        let drills = drills.iter().filter_map(|(name, late)| fleet.drill_record(name, *late));
+        changes.flatten().chain(drills).collect()
     };
     // After a failed write, the fleet still has the old alarms, so the next round tries again.
     let _ = state.record(decide).await;

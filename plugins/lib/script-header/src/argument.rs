@@ -140,6 +140,7 @@ pub(crate) fn parse(line: usize, value: &str) -> Result<Given, Problem> {
         scheduled_default: None,
         reading_values: Vec::new(),
         irreversible_values: Vec::new(),
+        drill_values: Vec::new(),
         shown_as: match members.contains_key("shown-as") {
             true => Some(option_name(text("shown-as")?).map_err(wrong)?.into()),
             false => None,

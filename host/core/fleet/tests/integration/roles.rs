@@ -69,7 +69,10 @@ fn renamed_commands_get_the_same_decisions() {
 #[test]
 fn released_commands_get_the_same_decisions() {
     // No release had these arguments, so their names alone allow nothing.
-    assert_same_decisions(released, &["node-stop --reason", "repair --rack"]);
+    assert_same_decisions(
+        released,
+        &["node-stop --reason", "repair --rack", "restore --as", "restore --snapshot"],
+    );
 }
 
 #[test]
@@ -124,6 +127,19 @@ fn role_and_not_name_sets_the_backup_deadline() {
     };
     assert!(has_deadline(renamed(bundled("backup"))));
     assert!(!has_deadline(Manifest { name: "backup".into(), ..bundled("restart").clone() }));
+}
+
+#[test]
+fn only_a_scheduled_drill_sets_the_drill_deadline() {
+    for (action, expected) in [("drill", Some(START + 26 * HOUR)), ("verify", None)] {
+        let mut fleet = fleet_of(&["a", "b"]);
+        let request = from_json(json!({"command": "own", "arguments": {"action": action}}));
+        let spec = ScheduleSpec { request, ..backup_schedule("0 2 * * *") };
+        let checked = (spec, LIGHT, Some(CommandRoles::of(bundled("backups"))));
+        fleet.apply(&fleet.save_schedule(&admin(), "s", checked, START).unwrap(), START);
+        let deadlines = ["a", "b"].map(|name| fleet.drill_deadline(&fleet.clusters[name], None));
+        assert_eq!(deadlines, [expected, None]);
+    }
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! The facts about one cluster that outlive its jobs: its nodes, tables, repairs and last backup.
 use super::{
     backup::{ChangedBackups, CompleteBackup},
+    drills::Drills,
     keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
     known_backups::KnownBackups,
+    repair_cycles::RepairCycles,
 };
 use quorate_ring::{ClusterName, HostId, MemberIdentity, Replication, RingIdentity, Topology};
 use serde::{Deserialize, Serialize};
@@ -35,6 +37,13 @@ pub(super) struct KnownTable {
     pub(super) compaction: String,
     /// The time of its creation, or a later one; 0 if it may always have existed.
     pub(super) created_at: u64,
+}
+
+impl KnownTable {
+    /// Returns `true` if its id shows that it was created after this time.
+    pub(super) fn is_newer_than(&self, time: u64) -> bool {
+        uuid_time(&self.id) > Some(time)
+    }
 }
 
 /// A replicated keyspace as it was last read.
@@ -103,11 +112,20 @@ pub struct ClusterHistory {
     pub last_backup: Option<CompleteBackup>,
     #[serde(default, skip_serializing_if = "KnownBackups::is_empty")]
     backups: KnownBackups,
+    /// Its newest restore drills.
+    #[serde(default, skip_serializing_if = "Drills::is_empty")]
+    pub drills: Drills,
     pub(super) keyspaces: BTreeMap<String, KnownKeyspace>,
     /// By keyspace, and then by name.
     pub(super) tables: BTreeMap<String, BTreeMap<String, KnownTable>>,
     /// By keyspace.
     pub(super) repairs: BTreeMap<String, KeyspaceSummary>,
+    /// The recent jobs that repair the whole ring.
+    #[serde(default, skip_serializing_if = "RepairCycles::is_empty")]
+    pub cycles: RepairCycles,
+    /// The time of the last restore, by `KEYSPACE`, `KEYSPACE.TABLE` or `*`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) restores: BTreeMap<String, u64>,
 }
 
 impl ClusterHistory {
@@ -166,8 +184,9 @@ impl ClusterHistory {
     pub fn set_repairs(&mut self, keyspace: &str, repairs: &mut KeyspaceRepairs) {
         let is_listed =
             |name: &str| self.tables.get(keyspace).is_some_and(|it| it.contains_key(name));
-        repairs.prune(|name, since| self.tables_read_at > Some(since) && !is_listed(name));
-        self.repairs.insert(keyspace.into(), repairs.summary());
+        let summary =
+            repairs.prune(|name, since| self.tables_read_at > Some(since) && !is_listed(name));
+        self.repairs.insert(keyspace.into(), summary);
     }
 
     /// Replaces the keyspaces and the tables with those read at `now`. If the tables could not be
@@ -210,7 +229,16 @@ impl ClusterHistory {
         match self.tables_read_at {
             None => in_id.unwrap_or(0),
             // It was not there at the last read, so an older time is that of `WITH ID`.
-            Some(read_at) => in_id.filter(|time| *time >= read_at).unwrap_or(now),
+            Some(read_at) => {
+                // A restore may have created it, and the repair after that restore counts.
+                let name = format!("{}.{}", table.keyspace, table.name);
+                let restored_at = self.restores.get(&name).copied();
+                [in_id, restored_at]
+                    .into_iter()
+                    .flatten()
+                    .find(|time| *time >= read_at)
+                    .unwrap_or(now)
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::Cluster;
 use quorate_journal::coverage::{RepairState, TableStatus};
-use quorate_views::{date_time, gc_grace_text, repair_remarks};
+use quorate_views::{date_time, drill_text, gc_grace_text, repair_remarks};
 use std::collections::BTreeSet;
 
 /// The number of tables on the page.
@@ -49,8 +49,14 @@ pub(super) fn notices(cluster: &Cluster) -> Markup {
         }
         @if !alarm.due.is_empty() {
             (notice(Tone::Warn, html! {
-                b { "Repair is due: " } "gc_grace_seconds will soon have passed in "
+                b { "Repair is due: " } "see the tables of "
                 (names(&alarm.due)) "."
+            }))
+        }
+        @if cluster.is_drill_overdue {
+            (notice(Tone::Warn, html! {
+                b { "Backups may not restore: " } "the last "
+                a href="#backup" { "restore drill" } " has failed or is too old."
             }))
         }
         @if cluster.is_backup_overdue {
@@ -89,10 +95,35 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
                 Some(at) => { "It became overdue " (relative(at, now)) "." },
                 None => "No schedule backs up the whole cluster, so it is never overdue.",
             }
-        } }
+        } (drill(coverage, now)) }
     };
     let own = query_string([("cluster", cluster.name.as_str())]);
     card("backup", "Backup", html! { a href={ "/schedules" (own) } { "Schedules" } }, body)
+}
+
+fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
+    let last = &coverage.status.drills.last;
+    let badge = match last {
+        Some(drill) if !drill.has_passed => Badge(Tone::Bad, "failed"),
+        _ if coverage.is_drill_overdue() => Badge(Tone::Bad, "overdue"),
+        Some(_) => Badge(Tone::Ok, "passed"),
+        None => Badge(Tone::Idle, "no drill"),
+    };
+    html! {
+        p {
+            (badge) " "
+            @match last {
+                Some(drill) => {
+                    "The last restore drill ended " (relative(drill.ended_at, now)) ", in job "
+                    (job_link(&drill.job.0)) ". It " (drill_text(drill)) ". "
+                },
+                None => "No drill has tested a restore yet. ",
+            }
+            @if let Some(at) = coverage.drill_deadline.filter(|at| *at > now) {
+                "A drill is overdue " (relative(at, now)) "."
+            }
+        }
+    }
 }
 
 fn row(status: &TableStatus, now: u64) -> Markup {
@@ -121,6 +152,9 @@ fn repairs(coverage: &CoverageSnapshot, now: u64) -> Markup {
     let head = ["State", "Table", "Last repair", "Last full", "gc_grace", "Deadline", "Note"];
     let rows = html! { @for status in all.iter().take(MAX_ROWS) { (row(status, now)) } };
     let body = html! {
+        @if let Some(warning) = status.pace_warning() {
+            .body { (notice(Tone::Warn, sentence(&warning))) }
+        }
         @if status.problem.is_some() || note.is_some() {
             .body {
                 @if let Some(problem) = &status.problem { (notice(Tone::Warn, sentence(problem))) }

@@ -251,6 +251,7 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
         @if !repairs.overdue.is_empty() { div { "repair overdue" } }
         @else if !repairs.due.is_empty() { div { "repair due" } }
         @if status.cluster.is_backup_overdue { div { "backup overdue" } }
+        @if status.cluster.is_drill_overdue { div { "drill failed or overdue" } }
         @if !status.cluster.check_alarms.is_empty() { div { "a check has findings" } }
         @if status.cluster.suspension.is_some() { div { "suspended" } }
     }

@@ -1,0 +1,48 @@
+//! `backups drill`, with a script in place of Java. `tests/cassandra` runs the real one.
+use crate::site::Site;
+use serde_json::json;
+
+/// Notes the files that Cassandra would see, and ends with the code in the file `status`.
+const SPARE_HOST: &str = r#"
+    mkdir 1 lib; echo init >1/cmdline; echo 0 >status
+    touch lib/apache-cassandra-5.0.4.jar lib/jamm-1.jar
+    printf '%s\n' '#!/bin/sh' 'case "$*" in *-javaagent*) ;; *) exit 0 ;; esac' \
+        "cp sstables $PWD/seen; exit \$(cat $PWD/status)" >bin/java
+    chmod +x bin/java"#;
+const ALL_FILES: &str = "find store d1 d2/ -type f -exec cksum {} + | sort";
+
+#[test]
+#[ignore = "needs rclone"]
+fn drill_leaves_nothing_and_reports_only_damage() {
+    let site = Site::new();
+    site.sh("mkdir -p d1/system/peers-01; echo peer >d1/system/peers-01/nb-1-big-Data.db");
+    site.backup("1", json!({})).unwrap();
+    site.sh(SPARE_HOST);
+    let drill = || site.backups("drill", json!({"on-host": "192.0.2.9"}));
+    let before = site.sh(ALL_FILES);
+    site.sh("mkdir d1/.quorate-drill; echo old >d1/.quorate-drill/killed");
+    assert!(drill().unwrap().contains("in backup-1"));
+    let seen = site.read("seen").unwrap();
+    assert!(seen.lines().count() == 3 && !seen.contains("peers"), "{seen}");
+    assert_eq!(site.sh(ALL_FILES), before);
+
+    site.sh("echo 66 >status");
+    assert_eq!(drill().unwrap_err().code, "exit");
+    assert!(!site.read("reports").unwrap().contains("damaged"));
+
+    site.sh(&format!("echo 0 >status; echo bad >{}", site.object("one")));
+    let before = site.sh(ALL_FILES);
+    assert_eq!(drill().unwrap_err().code, "damaged");
+    assert!(site.read("reports").unwrap().contains(r#""to":"damaged""#));
+    assert_eq!(site.sh(ALL_FILES), before);
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn drill_refuses_a_host_that_runs_cassandra() {
+    let site = Site::new();
+    site.sh(r#"mkdir 1; package=org.apache.cassandra.service
+        printf '%s\0' java -cp "$PWD" $package.CassandraDaemon >1/cmdline"#);
+    let failure = site.backups("drill", json!({"on-host": "192.0.2.9"})).unwrap_err();
+    assert!(failure.message.starts_with("Cassandra runs on this host"), "{failure}");
+}
