@@ -18,7 +18,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("core/spec/src/validation.rs", "run"),
     // Settings of a cluster, and their defaults.
     ("core/spec/src/healing.rs", "replace restart seeds"),
-    ("core/spec/src/cluster_settings.rs", "conf-dir"),
+    ("core/spec/src/cluster_settings.rs", "conf-dir encrypt-key-from"),
     ("cli/src/args/setting_flags.rs", "conf-dir"),
     // Spellings to suggest for an unknown flag, if the command has them.
     ("cli/src/usage_errors.rs", "in-dc new-host seeds"),

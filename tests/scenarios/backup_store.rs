@@ -61,6 +61,7 @@ async fn backup_is_complete_only_with_every_node() {
     let tag = format!("backup-{job}");
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await.code(0);
     assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 2);
+    verified.assert_stderr(&format!("found no damage in {tag} ("));
 
     let misspelled = backups(&env, &store, &["verify", "--tag", "nightly"]).await.code(1);
     misspelled.assert_stderr("the newest are backup-").assert_stderr("an argument is wrong");
@@ -70,7 +71,7 @@ async fn backup_is_complete_only_with_every_node() {
         fs::write(&object, fs::read(&object).unwrap().to_ascii_uppercase()).unwrap();
     }
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await;
-    verified.code(1).assert_stdout("damaged: shop/orders-");
+    verified.code(1).assert_stdout("damaged: shop/orders-").assert_stdout("DAMAGED: backup-");
     env.shutdown_unharmed().await;
 }
 
@@ -92,6 +93,15 @@ async fn retry_follows_a_corrected_saved_store() {
     env.expect_cli(&format!("cluster set lab --store {wrong}"), 0, "").await;
     env.expect_cli("continue last", 0, "the job keeps the store").await;
     assert_eq!(states(&env, &store).await, ["complete"]);
+
+    // A saved key reaches the node, and nothing else.
+    let key = "9f3c1b7e5a2d4068c7e1f09b3a5d2c84";
+    crate::cql_logins::write_private_file(&env.home, "key", &format!("\u{feff}{key} \r\n"));
+    let source = format!("--encrypt-key-from file:{}/key", env.home.path().display());
+    env.expect_cli(&format!("cluster set lab --store {store} {source}"), 0, "").await;
+    env.expect_cli("backup -c lab", 1, "backups that are not encrypted").await;
+    env.expect_cli("backup -c lab --upload true", 2, "--without encrypt-key-from").await;
+    assert_eq!(files_containing(env.home.path(), key).len(), 1);
     env.shutdown().await;
 }
 

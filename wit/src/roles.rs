@@ -22,6 +22,9 @@ pub enum CommandRole {
     /// Its work cannot be undone, unless an argument says that it only reads. A protected cluster
     /// asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
     Irreversible,
+    /// It tests a restore on its new hosts, which are its only targets and never join the ring. Its
+    /// schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
+    Drill,
 }
 
 /// The meaning of an argument to the host.
@@ -86,6 +89,8 @@ pub enum ArgumentRole {
     Confirmation,
     /// The flag with which a deletion removes the data for good.
     PurgesData,
+    /// With this flag, a terminal asks before an irreversible stage, and then continues the job.
+    AsksToContinue,
     /// The flag with which the command deletes machines.
     DeletesMachines,
     /// The reason in a maintenance mark, and never a program or a path. On a server, any text then
@@ -93,4 +98,7 @@ pub enum ArgumentRole {
     MaintenanceReason,
     /// The duration after which a maintenance is overdue.
     MaintenanceTime,
+    /// The secret key of the store. With the cluster's saved `store`, it gets the saved
+    /// `encrypt-key-from`. Needs the permission `remote-secrets`.
+    StoreKey,
 }

@@ -8,3 +8,4 @@ pub(crate) mod lifecycle;
 pub(crate) mod manage;
 pub(crate) mod named_cluster;
 pub(crate) mod protection;
+mod saved_key;

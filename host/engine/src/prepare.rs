@@ -18,6 +18,7 @@ pub(crate) mod ring_changes;
 mod ringless_jobs;
 pub(crate) mod secret_arguments;
 pub(crate) mod stage_validation;
+mod store_key;
 mod strategy_facts;
 pub(crate) mod table_arguments;
 pub(crate) mod targets;

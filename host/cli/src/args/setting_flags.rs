@@ -6,8 +6,8 @@ use crate::flag_names::has_long;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, error::ErrorKind};
 use quorate_spec::{
     BUNDLED_PROVIDERS, HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, NO_REPAIR_ALARM,
-    POOL_SETTING, PROTECT_SETTING, SECRET_FLAGS, SETTINGS, SecretReference, Setting, SettingKind,
-    SettingValue, find_setting,
+    POOL_SETTING, PROTECT_SETTING, SECRET_FLAGS, SETTINGS, STORE_KEY_SETTING, SecretReference,
+    Setting, SettingKind, SettingValue, find_setting,
 };
 use std::{collections::BTreeMap, path::Path};
 
@@ -27,6 +27,8 @@ fn originals() -> Command {
         flag("service", "COMMAND", "How to stop and start Cassandra; {verb} becomes stop or start"),
         flag("conf-dir", "DIR", "Directory of cassandra.yaml on the nodes"),
         flag("store", "URL", "Where the nodes keep their backups, such as s3://BUCKET/PREFIX"),
+        flag(STORE_KEY_SETTING, "SOURCE", "Key of --store: file:PATH, env:NAME or exec:COMMAND")
+            .value_parser(super::secret_reference::SecretReferenceParser),
     ]);
     // No job has these flags. Without a heading, the help lists them as the verb's own.
     let help = "Never report the repair of this KEYSPACE or KEYSPACE.TABLE as due; * means all";

@@ -14,8 +14,17 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 
 /// The saved settings that a request may ignore. All others say how the cluster is reached.
-const OPTIONAL_SETTINGS: [&str; 8] =
-    ["between", "not-between", "keep", "rf", "accept-outage", "max-out", "stable", "round-pause"];
+const OPTIONAL_SETTINGS: [&str; 9] = [
+    "between",
+    "not-between",
+    "keep",
+    "rf",
+    "accept-outage",
+    "max-out",
+    "stable",
+    "round-pause",
+    quorate_spec::STORE_KEY_SETTING,
+];
 
 /// The maximum size of a request as JSON. The journal keeps a copy with each task for ever.
 const MAX_REQUEST_KIB: usize = 256;

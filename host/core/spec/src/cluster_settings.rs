@@ -1,6 +1,6 @@
 //! The settings of a named cluster: their keys, their types, and their places in a [`Spec`].
 use crate::{
-    JmxMode, JmxPassword, PasswordSource, QueryVia, Spec, TlsVerify,
+    JmxMode, JmxPassword, PasswordSource, QueryVia, SecretReference, Spec, TlsVerify,
     healing::{
         HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings, parse_heal_command,
     },
@@ -90,11 +90,15 @@ pub struct Setting {
 pub const JMX_SETTINGS: [&str; 5] = ["jmx", "jmx-ca", "jmx-cert", "jmx-key", "jmx-verify"];
 
 /// The settings that are arguments of commands, each with the role of the argument that gets it.
-pub const SHARED_ARGUMENTS: [(&str, ArgumentRole); 3] = [
+pub const SHARED_ARGUMENTS: [(&str, ArgumentRole); 4] = [
     ("service", ArgumentRole::Service),
     ("conf-dir", ArgumentRole::ConfDir),
     ("store", ArgumentRole::Store),
+    (STORE_KEY_SETTING, ArgumentRole::StoreKey),
 ];
+
+/// The setting that refers to the key of the saved store.
+pub const STORE_KEY_SETTING: &str = "encrypt-key-from";
 
 /// The settings that limit when a job works.
 pub const WINDOW_SETTINGS: [&str; 2] = ["between", "not-between"];
@@ -252,6 +256,10 @@ pub const SETTINGS: &[Setting] = {
             })
         },
         setting("store", Text, |_, url| check_store(url)),
+        Setting {
+            parent: Some("store"),
+            ..setting(STORE_KEY_SETTING, Secret, |_, v| v.parse::<SecretReference>().map(drop))
+        },
         setting("nodetool", Text, |s, v| some(&mut s.nodetool.command, v)),
         setting("nodetool-timeout", Text, |s, v| {
             put(&mut s.nodetool.timeout_ms, parse_duration(v)?)

@@ -38,7 +38,8 @@ mod validation;
 pub use cluster::{ClusterSelection, ClusterSpec, NO_CLUSTER, check_cluster_name, is_production};
 pub use cluster_settings::{
     JMX_SETTINGS, NO_REPAIR_ALARM, POOL_SETTING, PROTECT_SETTING, SECRET_FLAGS, SETTINGS,
-    SHARED_ARGUMENTS, Setting, SettingKind, SettingValue, WINDOW_SETTINGS, find_setting,
+    SHARED_ARGUMENTS, STORE_KEY_SETTING, Setting, SettingKind, SettingValue, WINDOW_SETTINGS,
+    find_setting,
 };
 pub use consequence::Consequence;
 pub use cql::{CqlSettings, QueryVia, TlsVerify};

@@ -1,8 +1,10 @@
 //! Fills in the arguments that a named cluster saves for commands.
+use super::saved_key::apply_key;
 use crate::prepare::table_arguments::go_together;
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_spec::{
-    ArgumentValue, ClusterSpec, CommandRoles, SHARED_ARGUMENTS, SettingValue, Spec,
+    ArgumentValue, ClusterSpec, CommandRoles, SHARED_ARGUMENTS, STORE_KEY_SETTING, SettingValue,
+    Spec,
 };
 use std::path::Path;
 
@@ -21,7 +23,9 @@ pub(super) fn apply_arguments<'a>(
     let mut saved = Vec::new();
     let roles = CommandRoles::of(manifest);
     let without = spec.cluster.as_ref().map(|cluster| cluster.without.clone()).unwrap_or_default();
-    for (name, role) in SHARED_ARGUMENTS.into_iter().filter(|(name, _)| !without.contains(*name)) {
+    // The key comes last, since it depends on the store that the job gets.
+    let shared = SHARED_ARGUMENTS.into_iter().filter(|(_, role)| *role != ArgumentRole::StoreKey);
+    for (name, role) in shared.filter(|(name, _)| !without.contains(*name)) {
         let found = roles.argument(role).and_then(find).zip(cluster.settings.get(name));
         saved.extend(found.map(|(argument, value)| (vec![name], argument, value)));
     }
@@ -64,7 +68,7 @@ pub(super) fn apply_arguments<'a>(
             }
         }
     }
-    Ok(())
+    apply_key(cluster, spec, &roles).map_err(|why| (vec![STORE_KEY_SETTING], why))
 }
 
 /// Returns `true` if the flag with this name is `argument`, or conflicts with it.

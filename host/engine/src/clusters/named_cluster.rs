@@ -245,6 +245,11 @@ impl NamedCluster {
         own.or(self.saved.settings.get("store"))?.texts().pop()
     }
 
+    /// Returns the reference to the key of the saved store.
+    pub(crate) fn store_key(&self) -> Option<String> {
+        self.saved.texts(quorate_spec::STORE_KEY_SETTING).pop()
+    }
+
     /// Returns the saved `no-repair-alarm`, unless `spec` ignores it.
     pub(crate) fn no_repair_alarm(&self, spec: &Spec) -> Vec<String> {
         match spec.cluster.as_ref().is_some_and(|it| it.without.contains(NO_REPAIR_ALARM)) {

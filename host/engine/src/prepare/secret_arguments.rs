@@ -1,10 +1,11 @@
 //! A command's `secret` arguments. The spec holds a reference, the component gets a handle, and
 //! only the job's process has the value.
+use super::store_key;
 use crate::{
     Caller, EngineError,
     access::{open_adapters::blocking, passwords},
 };
-use quorate_contract::{Argument, DEFAULT_PASSWORD, Manifest, RANDOM_PASSWORD};
+use quorate_contract::{Argument, ArgumentRole, DEFAULT_PASSWORD, Manifest, RANDOM_PASSWORD};
 use quorate_ports::{CallError, Secret, StoreError};
 use quorate_runner::SecretValues;
 use quorate_spec::{ArgumentValue, SecretReference, Spec, split_at_secret_handle};
@@ -65,8 +66,15 @@ impl JobSecrets {
         let mut secrets = Self::default();
         for (argument, reference) in references(manifest, spec)? {
             let known = caller.handover.argument_secret(&argument.name);
-            let value =
+            let mut value =
                 known.map_or_else(|| blocking(|| read_value(&argument.name, &reference)), Ok)?;
+            if argument.roles.contains(&ArgumentRole::StoreKey) {
+                value = store_key::normalize(&value).map_err(|why| {
+                    EngineError::not_started(format!("--{}: {why}", argument.name))
+                        .for_argument(&argument.name)
+                        .hint("for a new store, make a key with `openssl rand -hex 32`")
+                })?;
+            }
             caller.handover.set_argument_secret(&argument.name, &value);
             secrets.0.insert(handle(argument), value);
         }

@@ -10,17 +10,26 @@ use quorate_sdk::{
 use serde::Serialize;
 
 /// The shell functions that download a node's files. Put them before the script of a step.
-pub const DOWNLOAD_SCRIPT: &str = include_str!("download.sh");
-const FUNCTIONS: &str =
-    concat!(include_str!("store.sh"), include_str!("local_files.sh"), include_str!("damage.sh"));
+pub const DOWNLOAD_SCRIPT: &str = concat!(include_str!("download.sh"), include_str!("remains.sh"));
+const FUNCTIONS: &str = concat!(
+    include_str!("crypt.sh"),
+    include_str!("store.sh"),
+    include_str!("local_files.sh"),
+    include_str!("objects.sh"),
+    include_str!("lists.sh"),
+    include_str!("damage.sh")
+);
 /// The host hands over no larger answer.
 const MAX_DOCUMENT_BYTES: u64 = 8 << 20;
 
-/// The values of `--store` and `--bandwidth`.
+const KEY_FLAG: &str = "encrypt-key-from";
+
+/// The values of `--store`, `--bandwidth` and `--encrypt-key-from`.
 #[derive(Clone, Debug)]
 pub struct StoreOptions {
     url: StoreUrl,
     bandwidth: String,
+    key_handle: Option<String>,
 }
 
 impl StoreOptions {
@@ -39,6 +48,13 @@ impl StoreOptions {
         ]
     }
 
+    /// Describes `--encrypt-key-from`. Its command needs the permission `remote-secrets`.
+    pub fn key_argument() -> Argument {
+        let help = "Key that encrypts the store: file:PATH, env:NAME or exec:COMMAND";
+        let key = argument(KEY_FLAG, ArgumentKind::Text, help).with_role(ArgumentRole::StoreKey);
+        Argument { secret: true, ..key }
+    }
+
     /// Reads the arguments. Returns `None` without `--store`.
     ///
     /// # Errors
@@ -51,7 +67,11 @@ impl StoreOptions {
             return Err(Failure::usage(why).for_argument("bandwidth"));
         }
         let url = args.text("store")?.map(StoreUrl::parse).transpose()?;
-        Ok(url.map(|url| Self { url, bandwidth: bandwidth.into() }))
+        let key_handle = args.text(KEY_FLAG)?.map(String::from);
+        if url.is_none() && key_handle.is_some() {
+            return Err(Failure::usage("--encrypt-key-from needs --store").for_argument(KEY_FLAG));
+        }
+        Ok(url.map(|url| Self { url, bandwidth: bandwidth.into(), key_handle }))
     }
 
     /// Reads the arguments of a command that cannot work without a store.
@@ -65,7 +85,8 @@ impl StoreOptions {
 
     /// Returns the backups of `cluster` in this store, as the run's node reaches them.
     pub fn open<'a, H>(&self, node: &'a Node<H>, cluster: &str) -> Store<'a, H> {
-        Store { node, options: self.clone(), cluster: cluster.into(), marks_damage: true }
+        let (options, cluster) = (self.clone(), cluster.into());
+        Store { node, options, cluster, marks_damage: true, is_read_only: false }
     }
 }
 
@@ -75,6 +96,7 @@ pub struct Store<'a, H> {
     options: StoreOptions,
     cluster: String,
     marks_damage: bool,
+    is_read_only: bool,
 }
 
 impl<'a, H: Host + Script + Files> Store<'a, H> {
@@ -82,6 +104,12 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     #[must_use]
     pub fn marking_damage(self, marks_damage: bool) -> Self {
         Self { marks_damage, ..self }
+    }
+
+    /// Makes the scripts refuse every request that would change the store, and mark no damage.
+    #[must_use]
+    pub fn read_only(self) -> Self {
+        Self { marks_damage: false, is_read_only: true, ..self }
     }
 
     /// Returns the node from which the store is reached.
@@ -118,13 +146,18 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     /// Calls the function `name` of a script, with the functions of `store.sh` at hand. The
     /// function must be safe to run twice.
     pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
-        let StoreOptions { url, bandwidth } = &self.options;
+        let StoreOptions { url, bandwidth, key_handle } = &self.options;
         let script = [FUNCTIONS, script].concat();
         let call = step(self.node, &script, name, arguments)
             .env("STORE", &url.path)
             .env("BACKEND", url.default_backend)
             .env("CLUSTER", self.directory())
             .env("BANDWIDTH", bandwidth);
+        let call = match key_handle {
+            Some(handle) => call.secret_env("STORE_CRYPT_KEY", handle),
+            None => call,
+        };
+        let call = if self.is_read_only { call.env("READ_ONLY_STORE", "yes") } else { call };
         if self.marks_damage { call } else { call.env("NO_DAMAGE_MARKS", "yes") }
     }
 

@@ -1,7 +1,8 @@
 # Access to the store through rclone. STORE is its path, BACKEND replaces a remote that rclone.conf
 # lacks, CLUSTER is the cluster's directory, and BANDWIDTH is the limit.
 
-# Sets $root to the cluster's directory in the store, and $scratch to a private directory.
+# Sets $cluster_path to the cluster's directory in the store, $root to the path at which rclone
+# shows its files in plain text, and $scratch to a private directory.
 open_store() {
     # sudo's PATH lacks this directory on some systems.
     PATH=$PATH:/usr/local/bin
@@ -23,7 +24,8 @@ open_store() {
         run_rclone listremotes >"$scratch/remotes"
         grep -qxF "${STORE%%:*}:" "$scratch/remotes" || base=$BACKEND:${STORE#*:}
     fi
-    root=$base/$CLUSTER
+    root=$base/$CLUSTER cluster_path=$base/$CLUSTER
+    if is_encrypted; then open_encrypted; elif [ -f "$root/index" ]; then fail_missing_key; fi
 }
 
 is_in_rclone_conf() {
@@ -39,9 +41,24 @@ gently() (
     "$@"
 )
 
+# Fails unless these arguments of rclone only read the store.
+refuse_write() {
+    case $1 in
+    cat | cryptdecode | hashsum | listremotes | lsf | lsjson | size) return ;;
+    copy | copyto)
+        for last_word; do :; done
+        case $last_word/ in "$cluster_path"/*) ;; /*) return ;; esac
+        ;;
+    esac
+    fail "this job only reads the store, so it refuses rclone $1"
+}
+
+# Takes the verb first, and the destination last.
 try_rclone() {
+    [ -z "${READ_ONLY_STORE-}" ] || refuse_write "$@"
     # shellcheck disable=SC2086,SC2031 # A command with its options, if gently has set one.
-    $priority rclone --ask-password=false --use-server-modtime "$@" </dev/null 2>"$scratch/log"
+    ${obscured_key:+with_key} $priority rclone --ask-password=false --use-server-modtime "$@" \
+        </dev/null 2>"$scratch/log"
 }
 
 # Fails with rclone's last message. Azure's have several lines, and a URL's query can be a secret.
@@ -49,25 +66,36 @@ fail_rclone() {
     message=$(awk 'sub(/^[0-9\/]+ [0-9:]+ (NOTICE: )?/, "") { text = $0; next }
         !/^ *(-*$|<)/ { text = text (text == "" ? "" : "; ") $0 }
         END { print text }' "$scratch/log" | sed -E 's|(://[^ ?"]*)\?[^ "]*|\1|g' | cut -c -400)
+    case $message in */index*'is a file not a'* | *'limit to single files'*/index*) fail_missing_key ;; esac
     fail "rclone $1 failed: $message"
 }
 
 run_rclone() { try_rclone "$@" || fail_rclone "$1"; }
 
 # Like run_rclone, but a directory that does not exist counts as empty. So may one that cannot be
-# read: never decide from the answer that a file is unused.
-run_rclone_if_found() { try_rclone "$@" || [ $? = 3 ] || fail_rclone "$1"; }
+# read: never decide from the answer that a file is unused. Files that do not decrypt are skipped,
+# and named in $scratch/undecryptable.
+run_rclone_if_found() {
+    : >"$scratch/undecryptable"
+    try_rclone "$@" || [ $? = 3 ] || only_undecryptable || fail_rclone "$1"
+}
 
 # list_files DIRECTORY: prints `BYTES NAME` for each file.
 list_files() { run_rclone_if_found lsf --files-only --format sp --separator ' ' "$root/$1"; }
 
-# get_directory DIRECTORY LOCAL_DIRECTORY [FILTER...]: replaces the local directory.
+# get_directory DIRECTORY LOCAL_DIRECTORY [FILTER...]: replaces the local directory. A file that
+# does not decrypt arrives empty, so that its reader finds it damaged.
 get_directory() {
     from=$root/$1 to=$2
     shift 2
     rm -rf "$to"
     mkdir -p "$to"
     run_rclone_if_found copy --transfers 16 "$@" "$from" "$to"
+    [ ! -f "$to/index" ] || fail_missing_key
+    while read -r unreadable; do
+        mkdir -p "$(dirname "$to/$unreadable")"
+        : >"$to/$unreadable"
+    done <"$scratch/undecryptable"
 }
 
 # put_directory LOCAL_DIRECTORY DIRECTORY [OPTION...]
@@ -75,7 +103,8 @@ put_directory() {
     from=$1 to=$root/$2
     shift 2
     run_rclone copy --no-traverse "$@" "$from" "$to"
-    case $to in
+    case ${obscured_key:+key=}$cluster_path in
+    key=/*) sync -f "$cluster_path" 2>/dev/null || sync ;;
     /*) find -L "$from" -type f -printf '%f\n' | (cd "$to" && xargs sync .) 2>/dev/null || sync ;;
     esac
 }
@@ -84,7 +113,8 @@ put_directory() {
 # not written again, since it would show half of it meanwhile. Other stores may have no checksums,
 # and rclone would then compare only the sizes.
 put_records() {
-    case $root in
+    case ${obscured_key:+key=}$cluster_path in
+    key=/*) put_encrypted_records "$1" "$2" ;;
     /*) put_directory "$1" "$2" --checksum ;;
     *) put_directory "$1" "$2" --ignore-times ;;
     esac
@@ -92,6 +122,14 @@ put_records() {
 
 # delete_files DIRECTORY FILE_OF_NAMES
 delete_files() { [ ! -s "$2" ] || run_rclone_if_found delete --checkers 16 --files-from-raw "$2" "$root/$1"; }
+
+remove_directory() {
+    run_rclone_if_found delete --rmdirs "$root/$1"
+    case ${obscured_key:+key=}$cluster_path in
+    key=/*) try_rclone rmdir --retries 1 "$root/$1" || : ;;
+    /*) rmdir "$root/$1" 2>/dev/null || : ;;
+    esac
+}
 
 random_suffix() { od -An -N8 -tx1 /dev/urandom | tr -d ' \n'; }
 
@@ -117,7 +155,10 @@ check_object_list() (
 )
 
 # get_part PART LOCAL_DIRECTORY: downloads TAG.json and TAG.txt of one node.
-get_part() { get_directory "lists/$1" "$2" --include "/$TAG.json" --include "/$TAG.txt"; }
+get_part() {
+    get_directory "lists/$1" "$2" --include "/$TAG.json" --include "/$TAG.txt"
+    add_pinned_part "$1" "$2"
+}
 
 # Hands a file to quorate: as output if it is short, and otherwise by the path of a copy.
 hand_over() {
@@ -142,6 +183,7 @@ read_index() {
     open_store
     get_directory index "$scratch/index"
     print_records "$scratch/index" >"$scratch/records"
+    [ -s "$scratch/records" ] || refuse_missing_key
     hand_over "$scratch/records"
 }
 
@@ -191,6 +233,7 @@ read_progress() {
 read_document() {
     open_store
     get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
+    add_pinned_document "$scratch/backup" "$1"
     check_document "$scratch/backup" "$@"
     hand_over "$scratch/backup/$1"
 }

@@ -18,6 +18,10 @@ pub(super) fn permission_lines(name: &str, entry: &LockEntry, manifest: &Manifes
     let mut lines = declaration_lines(manifest);
     lines.extend(capabilities.flat_map(|capability| grant.capability_lines(capability)));
     lines.extend(grant.secret_line());
+    let key_role = quorate_contract::ArgumentRole::StoreKey;
+    if manifest.arguments.iter().any(|argument| argument.roles.contains(&key_role)) {
+        lines.push("gets the key that a cluster saves for its backups".into());
+    }
     for permission in permissions {
         lines.push(grant.line(permission.name(), permission.description()));
     }

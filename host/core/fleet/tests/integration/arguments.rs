@@ -30,19 +30,22 @@ const WITHOUT_APPROVAL: &str = "\
     canary cassandra-version check-space clients-are-local cluster-name command \
     compaction-parameters-json conf-dir config-script confirm days delete-machines disk-margin \
     download dry-run except exclude-table fail-when-busy fetch-script file finish from \
+    encrypt-key-from \
     from-cluster full heap hung-after ignore-clients ignore-mounts ignore-startup-check in-dc \
     include-all include-twcs incremental install install-script intensity interpreter into \
     jmxterm-jar-location job-threads jobs json jvm keep-config keep-days keep-incomplete-days \
     even-if-down for keep-incomplete keep-within rack reason remove-file restore-file \
+    keep-daily keep-monthly keep-weekly \
     keep-last keep-seeds keep-tags keyspace-name label link list loader major-compaction-flags \
     max-pending-compactions max-segments max-wait mode name new-host new-hosts new-machine \
     new-machines no-auth no-cleanup no-drain no-repair node num-tokens on-host only-dc only-rack \
     other-host-ids parallelism per-dc purge quick quiet-time reboot-command render \
+    query require-rows \
     replication roles roll-back-after schema script seed seeds-per-dc segment-size segment-timeout \
     segments service set settle sha256 skip-corrupted skip-jvm-check skip-twcs soak-time source-dc \
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \
     stream table tag tarball tarball-url to tool transfers ttl unset upload validate wait-timeout \
-    whole wipe";
+    as roll-back snapshot whole wipe";
 
 /// Returns the arguments of all bundled commands and scripts.
 fn bundled_arguments() -> Vec<Argument> {

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 
 const OUTSIDE: [&str; 6] = ["/hidden", "../hidden", "a/../../hidden", "~/hidden", "hidden/", "-"];
 
-/// Returns a cluster with this setting, and the users that passwords need.
+/// Returns a cluster with this setting, and the users and the store that secrets need.
 fn with(key: &str, value: Value) -> ClusterSpec {
-    cluster_spec(json!({"jmx-username": "u", "cql-username": "u", key: value}))
+    cluster_spec(json!({"jmx-username": "u", "cql-username": "u", "store": "s3://b", key: value}))
 }
 
 fn assert_refused(key: &str, value: Value) {
@@ -23,7 +23,10 @@ fn paths_of(cluster: &ClusterSpec) -> Vec<String> {
     let mut spec = Spec::new("restart", Targets::default());
     // A value that a setting does not accept cannot be a path.
     let _ = resolved.apply(&mut spec, |_| true);
-    spec.paths_mut().map(|path| path.display().to_string()).collect()
+    // The key becomes an argument of a command.
+    let key = resolved.texts(quorate_spec::STORE_KEY_SETTING).pop();
+    let key = key.map(|reference| reference.replace("file:", ""));
+    spec.paths_mut().map(|path| path.display().to_string()).chain(key).collect()
 }
 
 #[test]

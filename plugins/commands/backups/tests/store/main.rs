@@ -4,8 +4,15 @@
 
 mod commands;
 mod downloads;
+mod drills;
+mod encrypted;
 mod interleaving;
 mod last_good;
+mod pins;
 mod released;
+mod remains;
 mod restores;
+mod retention;
 mod site;
+mod sweep;
+mod unusable_files;
