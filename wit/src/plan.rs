@@ -1,6 +1,7 @@
 //! The stages of a command.
 use crate::{
     ClusterChange, Impact, NewMachine, NodeFacts, ResultNote, RingChange, Streams, is_default,
+    streams::DataTransfer,
 };
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
@@ -112,6 +113,10 @@ pub struct Stage {
     /// stays out as after the code [`STAYS_OUT`](crate::STAYS_OUT).
     #[serde(skip_serializing_if = "is_default")]
     pub risks_data: bool,
+    /// The stage removes old backups, so the job cannot be undone. The job's own backup counts as
+    /// soon as only such stages are left, even if they fail.
+    #[serde(skip_serializing_if = "is_default")]
+    pub removes_backups: bool,
     /// The minimum time between the end of the previous stage and this one, in milliseconds.
     #[serde(skip_serializing_if = "is_default")]
     pub soak_ms: u64,
@@ -124,6 +129,9 @@ pub struct Stage {
     /// Without `change`: each run starts these streams, and the host monitors them.
     #[serde(skip_serializing_if = "is_default")]
     pub streams: Option<Streams>,
+    /// Each run sends or fetches its node's data.
+    #[serde(skip_serializing_if = "is_default")]
+    pub transfer: Option<DataTransfer>,
     /// With the impact `load` or `down`: no run starts while a node joins, leaves or moves.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_stable_ring: bool,

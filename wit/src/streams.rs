@@ -1,4 +1,4 @@
-//! Streams of a stage that leaves the ring as it is.
+//! Streams and other transfers of a stage that leaves the ring as it is.
 use crate::is_default;
 use serde::{Deserialize, Serialize};
 
@@ -32,4 +32,22 @@ pub enum StreamKind {
     Rebuild,
     /// The run's node sends SSTables, with `sstableloader` or the JMX operation `bulkLoad`.
     BulkLoad,
+}
+
+/// The data that each run of a stage sends or fetches. A plan shows its size and the expected time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct DataTransfer {
+    /// The limit that the command keeps on each node, if it has one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub bytes_per_second: Option<u64>,
+}
+
+impl DataTransfer {
+    /// Describes a transfer with this limit.
+    pub fn new(bytes_per_second: Option<u64>) -> Self {
+        Self { bytes_per_second }
+    }
 }

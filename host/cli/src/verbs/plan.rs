@@ -26,14 +26,21 @@ pub(crate) async fn plan(
         if !std::mem::take(&mut is_first) && show.output == OutputFormat::Text {
             print_line("");
         }
-        let JobPreview { created, waves, warnings, strategy_lines, checks } = &plan;
+        let JobPreview { created, waves, warnings, strategy_lines, checks, sizes } = &plan;
+        let sizes = sizes.as_ref();
         for (level, text) in strategy_lines {
             if *level != LogLevel::Debug || verbose {
                 eprint_line(&format!("strategy: {text}"));
             }
         }
-        let view =
-            PlanView { created, waves, warnings, verbose, wall_clock_ms: clock().wall_now() };
+        let view = PlanView {
+            created,
+            waves,
+            warnings,
+            sizes,
+            verbose,
+            wall_clock_ms: clock().wall_now(),
+        };
         is_fine &= checks.as_ref().is_none_or(DryRunReport::is_fine);
         match show.output {
             OutputFormat::Text => {

@@ -42,8 +42,10 @@ pub enum CallRequest {
     /// A change that is about to be sent. Its [`Self::Cql`] follows with the result; after a crash,
     /// another intent does.
     CqlIntent(CqlCall),
-    /// Reads MBeans.
+    /// Reads MBeans, or invokes an operation.
     Jmx(JmxCall),
+    /// An operation that is about to be sent. Its [`Self::Jmx`] follows; after a crash, as lost.
+    JmxIntent(JmxCall),
 }
 
 /// A call of `peer-script.query`.
@@ -180,9 +182,16 @@ pub enum CallAnswer {
     CqlIntent,
     /// To [`CallRequest::Jmx`].
     Jmx(Result<JmxAnswer, CallError>),
+    /// To [`CallRequest::JmxIntent`]. The component does not see it.
+    JmxIntent,
 }
 
 impl CallAnswer {
+    /// Returns `true` if it only records that a change is about to be sent.
+    pub fn is_intent(&self) -> bool {
+        matches!(self, Self::CqlIntent | Self::JmxIntent)
+    }
+
     /// Returns `true` if this kind of answer belongs to that kind of request.
     pub(crate) fn matches_request(&self, request: &CallRequest) -> bool {
         matches!(
@@ -200,6 +209,7 @@ impl CallAnswer {
                 | (CallRequest::Cql(_), Self::Cql(_))
                 | (CallRequest::CqlIntent(_), Self::CqlIntent)
                 | (CallRequest::Jmx(_), Self::Jmx(_))
+                | (CallRequest::JmxIntent(_), Self::JmxIntent)
         )
     }
 }
@@ -305,12 +315,15 @@ pub struct ProgressCount {
     pub done: u64,
     /// Units in all.
     pub total: u64,
+    /// The time that the rest will take, if the command has estimated it.
+    #[serde(default, rename = "left-ms", skip_serializing_if = "Option::is_none")]
+    pub left_ms: Option<u64>,
 }
 
 impl ProgressCount {
     /// Returns the whole percentage, which is 100 only at the end.
     pub fn percent(self) -> u8 {
-        let Self { done, total } = self;
+        let Self { done, total, .. } = self;
         (u128::from(done.min(total)) * 100 / u128::from(total.max(1))) as u8
     }
 }
@@ -442,7 +455,7 @@ impl fmt::Display for CallRequest {
             Self::Cql(call) | Self::CqlIntent(call) => {
                 write!(f, "{} {}", call.interface(), call.statement.replace(char::is_control, " "))
             }
-            Self::Jmx(call) => call.fmt(f),
+            Self::Jmx(call) | Self::JmxIntent(call) => call.fmt(f),
             Self::Refresh(node) => write!(f, "refresh {node}"),
             Self::Topology => f.write_str("topology"),
             Self::Sleep(ms) => write!(f, "sleep {ms} ms"),
@@ -474,7 +487,7 @@ impl fmt::Display for CallAnswer {
             Self::Topology(Ok(topology)) => write!(f, "{} nodes", topology.nodes.len()),
             Self::Job(Ok(document)) => write!(f, "{document}"),
             Self::Cql(Ok(result)) => write!(f, "rows: {}", result.rows.len()),
-            Self::CqlIntent => f.write_str("about to be sent"),
+            Self::CqlIntent | Self::JmxIntent => f.write_str("about to be sent"),
             Self::Jmx(Ok(answer)) => answer.fmt(f),
             Self::Act(Err(error))
             | Self::Jmx(Err(error))

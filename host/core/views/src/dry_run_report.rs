@@ -1,7 +1,9 @@
 //! Renders what the checks of a dry run have found, and what they have left out.
 use crate::{PlanView, counted, plugin_report::escape, stream_progress::bytes_text};
+use quorate_ring::NodeId;
 use serde::Serialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The number of different results of a stage, and of nodes with one result, that the text names.
 const MAX_NAMED: usize = 5;
@@ -60,6 +62,9 @@ pub struct DryRunReport {
     pub stages: Vec<CheckedStage>,
     /// The size of all keyspaces on the targets, for a command that works on keyspaces.
     pub load_bytes: Option<u64>,
+    /// The last total that each node's checks gave as progress. The plan shows them as bytes.
+    #[serde(skip)]
+    pub totals: BTreeMap<NodeId, u64>,
     /// The command's further information.
     pub notes: Vec<CheckRemark>,
     /// The warnings of the checks.

@@ -68,6 +68,27 @@ pub fn count_phases(view: &JobView) -> PhaseCounts {
     PhaseCounts::from_phases(view.job.nodes().values().map(|run| run.phase))
 }
 
+/// Returns the running nodes that a pause holds between two segments.
+pub(crate) fn paused_runs(view: &JobView) -> BTreeSet<NodeId> {
+    let has_claims = view.job.stage().is_some_and(|stage| stage.planned.claims);
+    let is_paused = has_claims && view.job.paused().is_some();
+    let is_held = |node: &NodeId| is_paused && view.unsettled.get(node).is_none_or(Vec::is_empty);
+    view.job.in_phase(NodePhase::Running).filter(is_held).collect()
+}
+
+/// Returns the targets that no stage selects, although nobody has dropped them from the job.
+pub(crate) fn unselected_targets(view: &JobView) -> BTreeSet<NodeId> {
+    let stages = expected_stages(view);
+    let is_unselected = |node: &NodeId| {
+        !view.job.nodes().contains_key(node)
+            && !view.job.is_dropped(*node)
+            && stages.iter().all(|stage| !stage.nodes.contains_key(node))
+    };
+    let skipped =
+        overall_phases(view).into_iter().filter(|(_, phase)| *phase == NodePhase::Skipped);
+    skipped.map(|(node, _)| node).filter(is_unselected).collect()
+}
+
 /// Counts a job's targets over all its stages.
 pub(crate) fn count_overall_phases(view: &JobView) -> PhaseCounts {
     PhaseCounts::from_phases(overall_phases(view).into_values())
@@ -110,9 +131,33 @@ pub(crate) fn time_left_ms(view: &JobView, now: u64) -> Option<u64> {
     let (sum, done) = (count_phases(view), work_done(view));
     let left = 100 * sum.targets - done;
     let is_active = view.job.end().is_none() && view.job.paused().is_none();
+    if let Some(reported) = reported_time_left_ms(view, sum.waiting).filter(|_| is_active) {
+        return Some(reported);
+    }
     let has_progress = (sum.finished() > 0 || reports_progress(view)) && done > 0;
     (is_active && has_progress && left > 0)
         .then(|| view.work_clock.worked_ms(&view.job, now) * left as u64 / done as u64)
+}
+
+/// Estimates the end of the stage from the times that its runs report. Each waiting node takes the
+/// next free place, and as long as the average run.
+fn reported_time_left_ms(view: &JobView, waiting: usize) -> Option<u64> {
+    let running = Vec::from_iter(view.job.in_phase(NodePhase::Running));
+    let (mut ends, whole_runs): (Vec<u64>, Vec<f64>) = running
+        .iter()
+        .filter_map(|node| {
+            let count = view.progress_counts.get(node).filter(|count| count.done < count.total)?;
+            let share_left = (count.total - count.done) as f64 / count.total as f64;
+            count.left_ms.map(|left| (left, left as f64 / share_left))
+        })
+        .unzip();
+    let longest = *ends.iter().max()?;
+    let Some(last) = waiting.checked_sub(1) else { return Some(longest) };
+    let average = (whole_runs.iter().sum::<f64>() / whole_runs.len() as f64) as u64;
+    ends.resize(running.len(), average);
+    ends.sort_unstable();
+    let turns = (last / ends.len() + 1) as u64;
+    Some(longest.max(ends[last % ends.len()].saturating_add(average.saturating_mul(turns))))
 }
 
 /// Returns how much of the current stage is done; `None` if no running node reports its progress.
@@ -264,6 +309,9 @@ fn counts_at_end_text(
     job: &str,
     time: &str,
 ) -> String {
+    // A run that waits for replicas is stopped in the middle of its work.
+    let has_claims = view.job.stage().is_some_and(|stage| stage.planned.claims);
+    let state = if has_claims && sum.running > 0 { "not finished" } else { "not begun" };
     match end {
         Some(JobEnd::Completed) if sum.skipped == 0 && sum.done != 1 => {
             format!("all {} nodes done in {time}", sum.done)
@@ -278,13 +326,13 @@ fn counts_at_end_text(
             view.definition.job
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
-            "cancelled with {} and {left} not begun; if you change your mind, run `quorate \
+            "cancelled with {} and {left} {state}; if you change your mind, run `quorate \
              continue {job} --reopen`",
             finished_text(sum)
         ),
         Some(JobEnd::Stopped { left }) => {
             format!(
-                "{}, {left} not begun; continue with `quorate continue {job}`",
+                "{}, {left} {state}; continue with `quorate continue {job}`",
                 finished_text(sum)
             )
         }

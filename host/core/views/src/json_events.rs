@@ -67,6 +67,7 @@ pub fn event_json(view: &JobView, entry: &JournalEntry, verbosity: u8) -> Option
             let mut fields = json!({ "text": text });
             set_if_some(&mut fields, "done", count.map(|count| count.done));
             set_if_some(&mut fields, "total", count.map(|count| count.total));
+            set_if_some(&mut fields, "left_ms", count.and_then(|count| count.left_ms));
             at(node, "progress", fields)
         }
         Record::NodeLocated { node, address, host } => {

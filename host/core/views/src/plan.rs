@@ -5,6 +5,7 @@ use crate::{
     own_flags::reason_text,
     plan_settings::settings_text,
     stage_text::{impact_json_text, impact_text, planned_json, stage_lines},
+    transfer_estimate::{TransferEstimate, TransferSizes},
     wait_explanations::reason_json,
 };
 use quorate_journal::JobDefinition;
@@ -28,6 +29,8 @@ pub struct PlanView<'a> {
     pub waves: &'a WavePlan,
     /// Warnings for the operator.
     pub warnings: &'a [String],
+    /// The sizes for stages with a `transfer`, if they are known.
+    pub sizes: Option<&'a TransferSizes>,
     /// Whether to name every node.
     pub verbose: bool,
     /// The wall-clock time in milliseconds since 1970, which windows follow.
@@ -87,6 +90,9 @@ impl PlanView<'_> {
         if let Some(forecast) = self.forecast() {
             text.push_str(&forecast_text(created, &forecast));
         }
+        for (stage, estimate) in self.transfers() {
+            let _ = writeln!(text, "transfer {stage}: {}", estimate.text());
+        }
         for warning in *warnings {
             let _ = writeln!(text, "warning  {warning}");
         }
@@ -125,6 +131,20 @@ impl PlanView<'_> {
         let nodes = policy.predict_stage_nodes(topology, targets);
         let waves = WavePlan::for_stages(topology, policy, &nodes);
         nodes.into_iter().zip(waves)
+    }
+
+    /// Returns the name and the estimate of each stage with a `transfer`.
+    fn transfers(&self) -> Vec<(&str, TransferEstimate)> {
+        let stages = &self.created.policy.stages;
+        if stages.iter().all(|stage| stage.planned.transfer.is_none()) {
+            return Vec::new();
+        }
+        let estimates = stages.iter().zip(self.stages()).filter_map(|(stage, (nodes, plan))| {
+            let limit = stage.planned.transfer.as_ref()?.bytes_per_second;
+            let waves = plan.map_or_else(|| vec![Vec::from_iter(nodes)], |plan| plan.waves);
+            Some((&*stage.planned.name, TransferEstimate::new(&waves, self.sizes, limit)))
+        });
+        estimates.collect()
     }
 
     fn stages_text(&self) -> String {
@@ -237,6 +257,11 @@ impl PlanView<'_> {
         }
         if let Some(forecast) = self.forecast() {
             plan["windows"] = forecast_json(created, &forecast);
+        }
+        let transfers = self.transfers();
+        if !transfers.is_empty() {
+            plan["transfers"] =
+                transfers.iter().map(|(stage, estimate)| estimate.json(stage)).collect();
         }
         plan
     }

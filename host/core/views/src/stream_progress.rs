@@ -69,7 +69,10 @@ impl<K: Ord> StreamProgress<K> {
             let left = self.time_left_ms(now, done, total);
             let left = left.map(|ms| format!(", about {} left", duration(ms))).unwrap_or_default();
             let text = format!("streamed {amount}{left}");
-            return Some(StreamUpdate::Advanced(text, ProgressCount { done, total }));
+            return Some(StreamUpdate::Advanced(
+                text,
+                ProgressCount { done, total, left_ms: None },
+            ));
         }
         if !is_changing && done == total {
             (self.advanced_at, self.is_stalled) = (now, false);
@@ -109,7 +112,8 @@ mod tests {
 
     /// Reports one plan of 4 GiB, or none, at this second.
     fn step(progress: &mut StreamProgress<()>, second: u64, gib: Option<u64>) -> Option<String> {
-        let count = gib.map(|gib| ((), ProgressCount { done: gib << 30, total: 4 << 30 }));
+        let count =
+            gib.map(|gib| ((), ProgressCount { done: gib << 30, total: 4 << 30, left_ms: None }));
         progress.observe(|()| true, count);
         let (StreamUpdate::Advanced(text, _) | StreamUpdate::Stalled(text)) =
             progress.update(second * 1000, gib.is_some(), true)?;

@@ -13,8 +13,9 @@ use crate::{
 use quorate_contract::ArgumentRole;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
 use quorate_ports::{LogLevel, NodeKey, Outcome};
+use quorate_ring::NodeId;
 use quorate_schedule::{Impact, NodePhase, WavePlan};
-use quorate_views::{CheckRemark, CheckedStage, DryRunReport, counted};
+use quorate_views::{CheckRemark, CheckedStage, DryRunReport, TransferSizes, counted};
 use std::collections::BTreeMap;
 
 /// Checks one prepared job. A check that cannot run counts as a problem.
@@ -41,10 +42,15 @@ pub(super) async fn check_job(
     }
     let job = &prepared.created;
     if report.is_fine() && job.command.roles().argument(ArgumentRole::Keyspaces).is_some() {
-        match read_load(access, prepared).await {
-            Ok(bytes) => report.load_bytes = Some(bytes),
+        match read_loads(access, prepared).await {
+            Ok(loads) => report.load_bytes = Some(loads.values().sum()),
             Err(why) => report.not_checked.push(format!("the total size: {why}")),
         }
+    }
+    match session.expected_repair_time(job).await {
+        Ok(Some(text)) => report.notes.insert(0, CheckRemark::of_job(text)),
+        Ok(None) => {}
+        Err(why) => report.not_checked.push(format!("the expected time: {}", why.summary())),
     }
     let mut rest = Vec::from_iter(job.policy.stages.iter().map(|stage| &*stage.planned.name));
     rest.retain(|name| report.stages.iter().all(|stage| stage.name != *name));
@@ -84,16 +90,46 @@ pub(super) fn add_plan_verdict(report: &mut DryRunReport, job: &JobDefinition, w
     }
 }
 
-async fn read_load(access: &ClusterAccess, prepared: &PreparedJob) -> Result<u64, String> {
+/// Returns the sizes for stages with a `transfer`: those that the checks have measured, or else the
+/// targets' loads. New hosts have no load.
+pub(super) async fn transfer_sizes(
+    access: &ClusterAccess,
+    prepared: &mut PreparedJob,
+    checks: Option<&DryRunReport>,
+) -> Option<TransferSizes> {
+    let JobDefinition { policy, topology, .. } = &prepared.created;
+    if policy.stages.iter().all(|stage| stage.planned.transfer.is_none()) {
+        return None;
+    }
+    if let Some(report) = checks.filter(|report| report.is_fine() && !report.totals.is_empty()) {
+        return Some(TransferSizes { bytes: report.totals.clone(), is_measured: true });
+    }
+    if !topology.new_hosts.is_empty() {
+        return None;
+    }
+    match read_loads(access, prepared).await {
+        Ok(bytes) => Some(TransferSizes { bytes, is_measured: false }),
+        Err(why) => {
+            prepared.warnings.push(format!("the size of the transfer is unknown: {why}"));
+            None
+        }
+    }
+}
+
+async fn read_loads(
+    access: &ClusterAccess,
+    prepared: &PreparedJob,
+) -> Result<BTreeMap<NodeId, u64>, String> {
     let PreparedJob { created, seed, .. } = prepared;
     let seed = NodeHost { key: NodeKey(seed.clone()), host: seed.clone() };
     let loads = access.cluster.loads(&seed).await.map_err(|error| error.with_hint_text())?;
     let loads = BTreeMap::from_iter(loads);
-    let addresses = created.targets.iter().map(|id| created.topology.node(*id).address);
-    let load_of = |address| {
-        loads.get(&address).copied().ok_or_else(|| format!("the ring shows no load of {address}"))
+    let load_of = |id: &NodeId| {
+        let address = created.topology.node(*id).address;
+        let load = loads.get(&address).map(|bytes| (*id, *bytes));
+        load.ok_or_else(|| format!("the ring shows no load of {address}"))
     };
-    addresses.map(load_of).sum()
+    created.targets.iter().map(load_of).collect()
 }
 
 async fn run_stages(
@@ -114,6 +150,9 @@ async fn run_stages(
     for entry in &records {
         view.apply(entry)?;
         add_message(report, &view, entry);
+        if let Record::Progress { node, count: Some(count), .. } = &entry.record {
+            report.totals.insert(*node, count.total);
+        }
         // The next stage replaces the nodes' outcomes.
         if view.job.stages().last().is_some_and(|stage| stage.ended_at.is_some()) {
             add_stage(report, &view);

@@ -1,5 +1,5 @@
 //! `plan` and `--dry-run`: preview the waves of a job, and change nothing.
-use super::dry_run_checks::{add_plan_verdict, check_job};
+use super::dry_run_checks::{add_plan_verdict, check_job, transfer_sizes};
 use crate::{
     Caller, EngineError, Session,
     clusters::named_cluster::explain_saved_flags,
@@ -14,7 +14,7 @@ use quorate_ring::RingDispute;
 use quorate_runner::{proposal_groups, second_view, strategy_view};
 use quorate_schedule::{Job, Policy, SecondView, WavePlan};
 use quorate_spec::Spec;
-use quorate_views::DryRunReport;
+use quorate_views::{DryRunReport, TransferSizes};
 use std::collections::BTreeSet;
 
 /// The maximum number of disputed ring members that an error lists.
@@ -33,6 +33,8 @@ pub struct JobPreview {
     pub strategy_lines: Vec<(LogLevel, String)>,
     /// The result of the checks, in a dry run.
     pub checks: Option<DryRunReport>,
+    /// The sizes for stages with a `transfer`, if they are known.
+    pub sizes: Option<TransferSizes>,
 }
 
 impl Session {
@@ -69,11 +71,12 @@ impl Session {
                 true => Some(Box::pin(check_job(self, &request, &access, &mut prepared)).await),
                 false => None,
             };
+            let sizes = transfer_sizes(&access, &mut prepared, checks.as_ref()).await;
             let preview = build_preview(prepared, &self.caller).await?;
             if let Some(checks) = &mut checks {
                 add_plan_verdict(checks, &preview.created, &preview.waves);
             }
-            each(JobPreview { checks, ..preview });
+            each(JobPreview { checks, sizes, ..preview });
             if self.caller.stop_was_requested() {
                 break;
             }
@@ -132,6 +135,7 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
             warnings,
             strategy_lines: Vec::new(),
             checks: None,
+            sizes: None,
         });
     };
     let one_pass = Policy { stages: Vec::new(), ..policy.clone() };
@@ -148,5 +152,12 @@ async fn build_preview(prepared: PreparedJob, caller: &Caller) -> Result<JobPrev
         WavePlan::for_groups(topology, &guard, policy, &created.targets, groups);
     let dropped = proposed.dropped.iter().map(|what| format!("the strategy's answer: {what}"));
     warnings.extend(dropped);
-    Ok(JobPreview { created, waves, warnings, strategy_lines: answer.lines, checks: None })
+    Ok(JobPreview {
+        created,
+        waves,
+        warnings,
+        strategy_lines: answer.lines,
+        checks: None,
+        sizes: None,
+    })
 }

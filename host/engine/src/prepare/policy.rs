@@ -78,7 +78,11 @@ pub(crate) async fn draft_policy(
     }
     let explicit_all = order.strategy.as_deref() == Some("all");
     let unguarded = explicit_all && (spec.force || is_user_defined);
-    if explicit_all && impact != schedule::Impact::None && !unguarded {
+    if explicit_all
+        && impact != schedule::Impact::None
+        && !unguarded
+        && orders_outages(spec, stages)
+    {
         return Err(EngineError::usage(format!(
             "strategy all would take every node down at once with `{}`",
             manifest.name
@@ -130,6 +134,13 @@ pub(crate) async fn draft_policy(
         ..Policy::default()
     };
     Ok(PolicyDraft { policy: with_stages(base, spec, manifest, stages)?, component, host })
+}
+
+/// Returns `false` if the nodes keep serving in every stage to which `--strategy` applies.
+fn orders_outages(spec: &Spec, stages: &[Stage]) -> bool {
+    let mut ordered = stages.iter().filter(|stage| stage.strategy.is_none());
+    spec.impact.is_some()
+        || ordered.any(|stage| !stage.keeps_serving && stage.impact != Some(Impact::None))
 }
 
 pub(super) fn heaviest_impact(manifest: &Manifest, stages: &[Stage]) -> Impact {
@@ -382,6 +393,16 @@ mod tests {
             [transfer_stage_flags(true, load), transfer_stage_flags(false, load)],
             [[true; 3]; 2]
         );
+    }
+
+    #[test]
+    fn strategy_orders_no_outage_while_nodes_keep_serving() {
+        let mut spec = Spec::new("a", Targets::default());
+        let serving = Stage { keeps_serving: true, ..Stage::new("b", "") };
+        let stages = [Stage::at_once("a", ""), serving, Stage::new("c", "")];
+        assert!(!orders_outages(&spec, &stages[..2]) && orders_outages(&spec, &stages));
+        spec.impact = Some(schedule::Impact::Load);
+        assert!(orders_outages(&spec, &stages[..2]));
     }
 
     #[test]

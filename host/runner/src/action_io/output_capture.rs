@@ -9,8 +9,12 @@ use quorate_ports::{
     ActionListener, ActionRequest, CapturedOutput, NodeOutput, OnLost, OutputStream,
 };
 use quorate_ring::NodeId;
+use quorate_views::ProgressLines;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use tokio::sync::{Notify, mpsc::UnboundedSender};
+use tokio::{
+    sync::{Notify, mpsc::UnboundedSender},
+    time::Instant,
+};
 
 /// The bytes that a component gets from each end of a stream.
 const CAPTURE_BYTES: usize = 32 << 10;
@@ -35,6 +39,8 @@ pub(crate) struct ActionObserver<'a> {
     reboot_status: Mutex<&'static str>,
     captures: Mutex<[StreamCapture; 2]>,
     masks: Mutex<[OutputMask; 2]>,
+    progress: Mutex<ProgressLines>,
+    began: Instant,
     /// Notified once the node has acknowledged the action.
     pub(crate) claimed: Notify,
 }
@@ -61,6 +67,8 @@ impl<'a> ActionObserver<'a> {
             reboot_status,
             captures,
             masks: Mutex::new([mask.clone(), mask]),
+            progress: Mutex::default(),
+            began: Instant::now(),
             claimed,
         }
     }
@@ -78,7 +86,8 @@ impl<'a> ActionObserver<'a> {
 
     /// Returns the captured standard output and standard error.
     pub(crate) fn finish(self) -> [CapturedOutput; 2] {
-        let rests = self.masks().each_mut().map(OutputMask::finish);
+        let [stdout, stderr] = self.masks().each_mut().map(OutputMask::finish);
+        let rests = [stdout, [self.progress().finish(), stderr].concat()];
         let streams = [OutputStream::Stdout, OutputStream::Stderr].into_iter().zip(rests);
         for (stream, rest) in streams.filter(|(_, rest)| !rest.is_empty()) {
             // The transport has ended, so nobody offers these bytes again.
@@ -97,11 +106,15 @@ impl<'a> ActionObserver<'a> {
         self.masks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn progress(&self) -> MutexGuard<'_, ProgressLines> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Gives masked output to the component and to live watchers.
     fn pass_on(&self, stream: OutputStream, bytes: &[u8]) {
         let mut captures = self.captures.lock().unwrap_or_else(PoisonError::into_inner);
         captures[usize::from(stream == OutputStream::Stderr)].add(bytes);
-        if self.internal {
+        if self.internal || bytes.is_empty() {
             return;
         }
         // Only the end of a large chunk is displayed, so 200 MB must not queue up for the watchers.
@@ -114,12 +127,19 @@ impl<'a> ActionObserver<'a> {
 impl ActionListener for ActionObserver<'_> {
     fn on_output(&self, stream: OutputStream, bytes: &[u8]) -> Result<(), String> {
         let index = usize::from(stream == OutputStream::Stderr);
-        // After a failed write the same bytes come again, so the mask must not have seen them.
+        // After a failed write the same bytes come again, so no filter must have seen them.
         let mut mask = self.masks()[index].clone();
-        let bytes = &mask.push(bytes);
+        let mut progress = self.progress().clone();
+        let masked = mask.push(bytes);
+        let filtered = (stream == OutputStream::Stderr).then(|| progress.push(&masked));
+        let bytes = filtered.as_deref().unwrap_or(&masked);
         let written = self.outputs.track_write(self.output.append(stream, bytes));
         written.map_err(|error| error.to_string())?;
         self.masks()[index] = mask;
+        if let Some((text, count)) = progress.take_report(self.began.elapsed().as_millis() as u64) {
+            self.outputs.report_progress(text, Some(count));
+        }
+        *self.progress() = progress;
         self.pass_on(stream, bytes);
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Stores the output of a node's run on this machine, retrying and reporting while it cannot be
 //! written.
 use crate::journal_writer::RunnerJournal;
-use quorate_journal::Record;
+use quorate_journal::{ProgressCount, Record};
 use quorate_ports::{Exit, NodeKey, NodeOutput, OutputStream, Outputs, OutputsError};
 use quorate_ring::NodeId;
 use std::{
@@ -150,11 +150,12 @@ impl RunOutputs {
 
     /// Journals the status that the board shows for the node's command.
     pub(crate) fn report_status(&self, text: &str) {
-        self.journal.write_later(Record::Progress {
-            node: self.node,
-            text: text.into(),
-            count: None,
-        });
+        self.report_progress(text.into(), None);
+    }
+
+    /// Journals that status with a count.
+    pub(crate) fn report_progress(&self, text: String, count: Option<ProgressCount>) {
+        self.journal.write_later(Record::Progress { node: self.node, text, count });
     }
 
     async fn with_retries<T>(

@@ -228,8 +228,8 @@ pub(crate) async fn preview(
 }
 
 pub(crate) fn plan_view(preview: &JobPreview, verbose: bool, now: u64) -> PlanView<'_> {
-    let JobPreview { created, waves, warnings, .. } = preview;
-    PlanView { created, waves, warnings, verbose, wall_clock_ms: now }
+    let JobPreview { created, waves, warnings, sizes, .. } = preview;
+    PlanView { created, waves, warnings, sizes: sizes.as_ref(), verbose, wall_clock_ms: now }
 }
 
 /// Returns the digest of a plan: its plugin, its arguments, its guarantee and its waves.

@@ -216,7 +216,7 @@ pub(super) fn level(level: Level) -> LogLevel {
 
 /// Converts a progress report. Returns `None` if the guest does not know the total.
 pub(super) fn part(done: u64, total: u64) -> Option<ProgressCount> {
-    (total > 0).then_some(ProgressCount { done: done.min(total), total })
+    (total > 0).then_some(ProgressCount { done: done.min(total), total, left_ms: None })
 }
 
 /// A request that makes no sense.

@@ -77,13 +77,28 @@ fn finished_check_counts_little_beside_the_work() {
     step(&mut view, 10_000, Transition::StageStarted { nodes: nodes.into() });
     for (node, done) in nodes.into_iter().zip([51, 50, 48]) {
         start(&mut view, node);
-        let count = Some(ProgressCount { done, total: 100 });
+        let count = Some(ProgressCount { done, total: 100, left_ms: None });
         let record = Record::Progress { node, text: "working".into(), count };
         view.apply(&JournalEntry { at: 11_000, record }).unwrap();
     }
     assert_eq!(JobOverview::new(&view, &BTreeMap::new(), 11_000).percent, 49);
     assert_eq!(job_json(&view, true)["total_percent"], 49);
     assert!(board(&view).contains("49 % done"));
+}
+
+#[test]
+fn reported_time_left_includes_the_waiting_nodes() {
+    // A whole run takes four hours.
+    for (nodes, hours) in [(2, 3), (3, 6), (4, 7), (5, 10)] {
+        let mut view = job(nodes, harmless());
+        for (node, done) in [(NodeId(0), 1), (NodeId(1), 2)] {
+            start(&mut view, node);
+            let count = Some(ProgressCount { done, total: 4, left_ms: Some((4 - done) * HOUR) });
+            let record = Record::Progress { node, text: "sent".into(), count };
+            view.apply(&JournalEntry { at: 0, record }).unwrap();
+        }
+        assert_eq!(JobOverview::new(&view, &BTreeMap::new(), 1).time_left_ms, Some(hours * HOUR));
+    }
 }
 
 #[test]

@@ -232,6 +232,7 @@ fn plan(cluster: &ClusterFixture, policy: Policy, warnings: &[&str]) -> (String,
         created: &created,
         waves: &waves,
         warnings: &all,
+        sizes: None,
         verbose: false,
         wall_clock_ms: NOW,
     };
@@ -321,6 +322,7 @@ fn plan_names_strategy_component_and_its_pauses() {
         created: &created,
         waves: &waves,
         warnings: &[],
+        sizes: None,
         verbose: true,
         wall_clock_ms: NOW,
     };

@@ -31,6 +31,7 @@ fn views_name_stage_and_point_of_no_return() {
         created: &created,
         waves: &waves,
         warnings: &[],
+        sizes: None,
         verbose: false,
         wall_clock_ms: 0,
     };
@@ -49,7 +50,7 @@ fn views_name_stage_and_point_of_no_return() {
     let record = Record::Progress {
         node,
         text: "looking".into(),
-        count: Some(ProgressCount { done: 1, total: 4 }),
+        count: Some(ProgressCount { done: 1, total: 4, left_ms: None }),
     };
     view.apply(&JournalEntry { at: 3_000, record }).unwrap();
     shown.push(draw(&view));

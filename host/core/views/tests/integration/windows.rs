@@ -21,6 +21,7 @@ fn plan_shows_start_time_and_window_overruns() {
         created: &created,
         waves: &waves,
         warnings: &[],
+        sizes: None,
         verbose: false,
         wall_clock_ms: 0,
     };

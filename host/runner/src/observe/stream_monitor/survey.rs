@@ -178,7 +178,11 @@ impl StreamSurvey {
         for plan in stats.streams.iter().filter(|plan| self.counts(node, plan)) {
             let transfers = plan.sessions.iter().filter_map(|it| self.transfer(node, plan, it));
             for (transfer, bytes) in transfers {
-                let sum = running.entry(transfer).or_insert(ProgressCount { done: 0, total: 0 });
+                let sum = running.entry(transfer).or_insert(ProgressCount {
+                    done: 0,
+                    total: 0,
+                    left_ms: None,
+                });
                 sum.done = sum.done.saturating_add(bytes.done);
                 sum.total = sum.total.saturating_add(bytes.total);
             }

@@ -246,7 +246,7 @@ impl HostCalls for CaseHost {
 
     fn progress(&self, text: String, part: Option<ProgressCount>) {
         let part = part
-            .map(|ProgressCount { done, total }| format!(" {done}/{total}"))
+            .map(|ProgressCount { done, total, .. }| format!(" {done}/{total}"))
             .unwrap_or_default();
         self.logged.lock().unwrap().push(format!("> {text}{part}"));
     }
