@@ -291,6 +291,7 @@ async fn server() {
     reader.follow("docs/how-to/server.md").await;
     reader.assert_printed("weekly-repair");
     reader.assert_printed("backed up as nightly-");
+    reader.assert_printed("removed 0 of 1 backups");
     assert_eq!(fs::read_dir(store).unwrap().count(), 1);
     assert_eq!(reader.env.launch_counts(), [1; 3]);
     reader.env.shutdown_unharmed().await;

@@ -27,6 +27,8 @@ async fn with_store() {
     reader.follow_blocks("docs/how-to/backup.md", &[0, 1, 2, 3]).await;
     reader.assert_printed("the backup is complete");
     reader.assert_printed("removed 0 of 1 backups");
+    reader.assert_printed("nightly  pinned, last, daily, weekly, monthly");
+    reader.assert_printed("SIZE ON ALL NODES");
 
     reader.env.delete_order_sstables();
     reader.follow_blocks("docs/how-to/restore.md", &[0, 1, 2, 3, 4, 5]).await;

@@ -1,12 +1,11 @@
-//! The command `backups`: lists, shows, verifies and purges the backups of a store.
+//! The command `backups`: lists, shows, verifies, pins and purges the backups of a store.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod drill;
 mod options;
 mod purge;
-mod purge_choice;
 mod report;
-mod retention;
 mod stages;
 mod unfinished;
 mod verify;

@@ -1,11 +1,11 @@
-//! The output of `backups list` and `backups show`, and the choice of a backup.
+//! The output of `backups list`, `show` and `pin`, and the choice of a backup.
 use crate::{options::Options, unfinished};
-use quorate_backup_store::{Backup, BackupState, OWN_RING, Part, Store};
+use quorate_backup_store::{Backup, BackupState, Inventory, OWN_RING, Part, PinState, Store};
 use quorate_membership::text::{age, bytes, utc};
 use quorate_sdk::{Backups, Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
 use serde_json::{Value, json};
 
-const HEADING: &str = "TAG|STATE|STARTED|AGE|NODES|SIZE|UPLOADED|CONTENT";
+const HEADING: &str = "TAG|STATE|STARTED|AGE|NODES|SIZE|UPLOADED|CONTENT|LABEL|NOTES";
 /// Only the newest backups get a next step, and a count that takes a request for each node.
 const MAX_EXAMINED: usize = 5;
 
@@ -16,15 +16,38 @@ pub(crate) fn print<H: Host + Script>(node: &Node<H>, text: String) -> Result<()
 }
 
 /// Returns the backup of `--tag`, or else the newest that was finished when the job was created.
-/// All runs of a job thus choose the same one. Other rings count only if its own has no backup.
+/// Other rings count only if its own has no backup.
 pub(crate) fn choose<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
 ) -> Result<Backup, Failure> {
-    if let Some(tag) = options.tag {
-        return store.find(tag);
+    match options.tag {
+        Some(tag) => store.find(tag),
+        None => newest_finished(store, &read_inventory(store, options)?, options),
     }
-    let (inventory, created_ms) = (store.inventory()?, store.node().context().created_ms);
+}
+
+/// Reads the backups that have the label of `--label`.
+fn read_inventory<H: Host + Script + Files + Backups>(
+    store: &Store<'_, H>,
+    options: &Options<'_>,
+) -> Result<Inventory, Failure> {
+    let mut inventory = store.inventory()?;
+    if let Some(label) = options.label.filter(|_| !inventory.backups.is_empty()) {
+        inventory.check_label(label)?;
+        let labelled =
+            inventory.backups.iter().filter(|backup| inventory.label_of(backup) == label);
+        inventory.backups = labelled.cloned().collect();
+    }
+    Ok(inventory)
+}
+
+fn newest_finished<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    inventory: &Inventory,
+    options: &Options<'_>,
+) -> Result<Backup, Failure> {
+    let created_ms = store.node().context().created_ms;
     let (backups, has_own) = (&inventory.backups, inventory.rings().contains(&OWN_RING));
     let is_other = |backup: &Backup| inventory.ring_of(backup).is_some_and(|ring| ring != OWN_RING);
     let is_usable = |backup: &&Backup| {
@@ -47,9 +70,9 @@ pub(crate) fn choose<H: Host + Script + Files + Backups>(
 
 pub(crate) fn list<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
-    is_json: bool,
+    options: &Options<'_>,
 ) -> Result<Outcome, Failure> {
-    let inventory = store.inventory()?;
+    let inventory = read_inventory(store, options)?;
     let (backups, rings) = (&inventory.backups, inventory.rings());
     let ring_name = |backup: &Backup| match inventory.ring_of(backup) {
         None => "unknown".to_owned(),
@@ -57,14 +80,14 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
         Some(ring) => format!("other-{}", rings.range(OWN_RING + 1..=ring).count()),
     };
     let with_ring = |backup: &Backup| {
-        let mut all = to_json(backup);
+        let mut all = to_json(&inventory, backup);
         all["ring_name"] = ring_name(backup).into();
         all
     };
     // Also for JSON, since this fails if the store does not exist.
     let empty = backups.is_empty().then(|| store.describe_empty()).transpose()?;
     let text = match empty {
-        _ if is_json => {
+        _ if options.is_json => {
             json_line(&json!({"backups": Vec::from_iter(backups.iter().map(with_ring))}))
         }
         Some(text) => text + "\n",
@@ -75,7 +98,7 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
                 let is_recent = index + MAX_EXAMINED >= backups.len();
                 let uploaded = (is_recent && backup.state() == BackupState::Incomplete)
                     .then(|| unfinished::uploaded_nodes(store, backup));
-                let mut row = backup_row(backup, uploaded.transpose()?, now_ms);
+                let mut row = backup_row(&inventory, backup, uploaded.transpose()?, now_ms);
                 if has_others {
                     row.insert(2, ring_name(backup));
                 }
@@ -100,7 +123,11 @@ pub(crate) fn show<H: Host + Script + Files + Backups>(
     options: &Options<'_>,
     is_schema: bool,
 ) -> Result<Outcome, Failure> {
-    let backup = choose(store, options)?;
+    let inventory = read_inventory(store, options)?;
+    let backup = match options.tag {
+        Some(tag) => store.find(tag)?,
+        None => newest_finished(store, &inventory, options)?,
+    };
     let tag = &backup.start.tag;
     let text = if is_schema {
         let why = format!("{tag} has the schema only as SSTables, and as each table's schema.cql");
@@ -113,30 +140,63 @@ pub(crate) fn show<H: Host + Script + Files + Backups>(
             records[index].part.as_ref()
         };
         let nodes = members.iter().map(|member| (member, part_of(member)));
+        let parts = Vec::from_iter(records.iter().flat_map(|record| &record.part));
+        let sizes = store.table_sizes(&inventory, &backup, &parts).inspect_err(|failure| {
+            store.node().warn(&format!("cannot list the tables of {tag}: {}", failure.message));
+        });
         if options.is_json {
-            let mut all = to_json(&backup);
+            let mut all = to_json(&inventory, &backup);
             all["ring"] = nodes.map(node_json).collect();
+            all["table_bytes"] = json!(sizes.ok());
             json_line(&all)
         } else {
             let head = "NODE|DC|RACK|HOST ID|VERSION|TOKENS|FILES|SIZE|UPLOADED";
-            let uploaded = records.iter().filter(|record| record.part.is_some()).count();
-            let row = backup_row(&backup, Some(uploaded), store.node().host().now_ms());
-            table(HEADING, [row].into_iter()) + "\n" + &table(head, nodes.map(node_row))
+            let row =
+                backup_row(&inventory, &backup, Some(parts.len()), store.node().host().now_ms());
+            let mut tables =
+                vec![table(HEADING, [row].into_iter()), table(head, nodes.map(node_row))];
+            if let Ok(sizes) = sizes {
+                let rows = sizes.into_iter().map(|(name, size)| vec![name, bytes(size)]);
+                tables.push(table("TABLE|SIZE ON ALL NODES", rows));
+            }
+            tables.join("\n")
         }
     };
     print(store.node(), text)?;
     Ok(Outcome::done(format!("showed {tag}")))
 }
 
+/// Pins or unpins a backup, and prints the result.
+pub(crate) fn pin<H: Host + Script + Files + Backups>(
+    store: &Store<'_, H>,
+    tag: &str,
+    is_pinned: bool,
+    is_json: bool,
+) -> Result<Outcome, Failure> {
+    let result = if is_pinned { store.pin(tag) } else { store.unpin(tag) };
+    let has_changed = result.inspect_err(|failure| store.report_damage_after(failure))?;
+    let summary = match (is_pinned, has_changed) {
+        (true, true) => format!("pinned {tag}"),
+        (true, false) => format!("{tag} is already pinned"),
+        (false, true) => format!("unpinned {tag}; the next purge may remove it"),
+        (false, false) => format!("{tag} is not pinned"),
+    };
+    let json = json_line(&json!({"tag": tag, "pinned": is_pinned}));
+    print(store.node(), if is_json { json } else { format!("{summary}\n") })?;
+    Ok(Outcome::done(summary))
+}
+
 pub(crate) fn json_line(value: &Value) -> String {
     format!("{value}\n")
 }
 
-pub(crate) fn to_json(backup: &Backup) -> Value {
+pub(crate) fn to_json(inventory: &Inventory, backup: &Backup) -> Value {
     let Backup { start, finish, .. } = backup;
     let finish = finish.as_ref();
     json!({
         "tag": start.tag,
+        "label": inventory.label_of(backup),
+        "pinned": inventory.pin_of(backup) == PinState::Pinned,
         "state": backup.state_word(),
         "started_ms": start.started_ms,
         "finished_ms": finish.map(|it| it.finished_ms),
@@ -183,12 +243,17 @@ fn node_row((member, part): (&NodeFacts, Option<&Part>)) -> Vec<String> {
     row
 }
 
-pub(crate) fn backup_table(backups: &[Backup], now_ms: u64) -> String {
-    table(HEADING, backups.iter().map(|backup| backup_row(backup, None, now_ms)))
+pub(crate) fn backup_table(inventory: &Inventory, backups: &[Backup], now_ms: u64) -> String {
+    table(HEADING, backups.iter().map(|backup| backup_row(inventory, backup, None, now_ms)))
 }
 
 /// `uploaded` is the number of nodes that an unfinished backup has, if they were counted.
-fn backup_row(backup: &Backup, uploaded: Option<usize>, now_ms: u64) -> Vec<String> {
+fn backup_row(
+    inventory: &Inventory,
+    backup: &Backup,
+    uploaded: Option<usize>,
+    now_ms: u64,
+) -> Vec<String> {
     let Backup { start, finish, .. } = backup;
     let mut row = vec![start.tag.clone(), backup.state_word().into()];
     if backup.state() != BackupState::Unreadable {
@@ -198,13 +263,20 @@ fn backup_row(backup: &Backup, uploaded: Option<usize>, now_ms: u64) -> Vec<Stri
         row.extend(finish.as_ref().map_or(unfinished, |it| {
             [format!("{}/{}", it.nodes, start.members), bytes(it.bytes), bytes(it.uploaded_bytes)]
         }));
-        row.push(backup.content());
+        let pin = match inventory.pin_of(backup) {
+            PinState::Unpinned => None,
+            PinState::Unfinished => Some("pin unfinished"),
+            PinState::Pinned => Some("pinned"),
+        };
+        let notes =
+            Vec::from_iter(pin.into_iter().chain((!start.has_schema).then_some("no CQL schema")));
+        row.extend([backup.content(), inventory.label_of(backup).into(), notes.join(", ")]);
     }
     row
 }
 
 /// Aligns rows below a heading, whose columns are separated by `|`.
-fn table(heading: &str, rows: impl Iterator<Item = Vec<String>>) -> String {
+pub(crate) fn table(heading: &str, rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut all = vec![Vec::from_iter(heading.split('|').map(String::from))];
     all.extend(rows);
     let width = |column: usize| all.iter().filter_map(|row| row.get(column)).map(String::len).max();

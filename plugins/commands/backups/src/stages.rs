@@ -1,27 +1,31 @@
 //! The manifest and the stages of `backups`.
 use crate::{
+    drill,
     options::{self, Action, Options},
     purge, report, verify,
 };
+use quorate_backup_store::{
+    LATEST_STAGE, LATEST_TAG, Purge, chosen_tag, latest_stage, plan_latest, with_chosen_tag,
+};
 use quorate_sdk::{
     AfterFailure, Args, Backups, CommandHelp, Failure, Files, HelpGroup, Host, Impact, Manifest,
-    Node, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Script, Select,
-    Stage,
+    Node, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Results, Script,
+    Select, Stage,
 };
 use std::collections::BTreeSet;
 
-/// The most nodes that read from or delete in the store at one time.
+/// The most nodes that read from the store at one time.
 const MAX_CONCURRENCY: u32 = 8;
 
 /// Returns the manifest of `backups`.
 pub fn manifest() -> Manifest {
-    let summary = "List, show, verify or purge the backups in a store";
+    let summary = "List, show, pin, verify, drill or purge the backups in a store";
     Manifest {
         arguments: options::arguments(),
         dc_parallel: true,
         optional_ring: true,
         report: true,
-        permissions: vec![Permission::ReportBackups],
+        permissions: vec![Permission::ReportBackups, Permission::RemoteSecrets],
         help: help(),
         no_canary: Some("it changes no node".into()),
         roles: Some(Vec::new()),
@@ -33,7 +37,7 @@ fn help() -> CommandHelp {
     let examples = [
         "list -c prod --store s3://backups/cassandra",
         "verify -c prod --tag nightly-2rwq63lq",
-        "purge -c prod --keep-last 7 --keep-within 30d",
+        "purge -c prod --keep-daily 7 --keep-monthly 12",
     ];
     CommandHelp::new(HelpGroup::Data, 40, &examples)
 }
@@ -73,39 +77,65 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         after_failure: AfterFailure::GoOn,
         ..Stage::at_once(name, summary)
     };
-    let stages = match Options::read(&args)?.action {
+    let options = Options::read(&args)?;
+    let mut stages = match &options.action {
+        // A drill has a single run, which chooses the backup itself.
+        Action::Drill => return Ok(PlanDocument { stages: vec![drill::stage(context)?] }),
         Action::List => vec![on_one("list", "List the backups")],
         Action::Show { .. } => vec![on_one("show", "Describe the backup")],
         Action::Verify { .. } => vec![on_all("verify", "Read the backup's files from the store")],
         Action::Purge(purge) if purge.is_dry_run => {
             vec![on_one("expire", "Print the backups that a purge would remove")]
         }
-        Action::Purge(_) => vec![
-            on_one("expire", "Remove the backups from the store's index"),
-            on_all("sweep", "Delete the files that no backup needs"),
-        ],
+        Action::Purge(_) => Purge::stages(&select).into(),
+        Action::Pin(_) => vec![on_one("pin", "Protect the backup from every purge")],
+        Action::Unpin(_) => vec![on_one("unpin", "Let a purge remove the backup again")],
     };
+    plan_latest(&args, &mut stages)?;
+    if verifies_newest(&options) {
+        stages.insert(0, latest_stage(select));
+    }
     Ok(PlanDocument { stages })
+}
+
+/// Returns `true` for `verify` without a tag. One node then chooses the backup for all.
+fn verifies_newest(options: &Options<'_>) -> bool {
+    matches!(options.action, Action::Verify { .. }) && options.tag.is_none()
 }
 
 /// Runs one stage on one node.
 ///
 /// # Errors
 /// The store cannot be read or changed, or the backup is damaged.
-pub fn run<H: Host + Script + Files + Nodetool + Backups>(
+pub fn run<H: Host + Script + Files + Nodetool + Backups + Results>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    let is_choosing = node.context().stage == LATEST_STAGE;
+    let is_drill = matches!(Options::read(args)?.action, Action::Drill);
+    let args = &if is_choosing || is_drill { args.clone() } else { with_chosen_tag(node, args)? };
     let options = Options::read(args)?;
     let store = options.store.open(node, options.cluster_name.unwrap_or(&node.context().cluster));
     match &options.action {
-        Action::List => report::list(&store, options.is_json),
+        Action::Verify { .. } if is_choosing && verifies_newest(&options) => {
+            let tag = report::choose(&store, &options)?.start.tag;
+            node.set_value(&tag)?;
+            Ok(Outcome::done(format!("the newest finished backup is {tag}")))
+        }
+        _ if is_choosing => store.choose_latest_of_label(options.label),
+        Action::Drill => drill::run(store, args),
+        Action::List => report::list(&store, &options),
+        Action::Pin(tag) => report::pin(&store, tag, true, options.is_json),
+        Action::Unpin(tag) => report::pin(&store, tag, false, options.is_json),
         Action::Show { is_schema } => report::show(&store, &options, *is_schema)
             .inspect_err(|failure| store.report_damage_after(failure)),
-        Action::Verify { is_quick } => verify::run(&store, &options, *is_quick),
+        &Action::Verify { is_quick } => {
+            let tag = chosen_tag(node, options.tag.unwrap_or(LATEST_TAG))?;
+            verify::run(&store, &Options { tag: Some(&tag), ..options }, is_quick)
+        }
         Action::Purge(purge) if node.context().stage == "sweep" => {
             purge::clear_snapshots(&store, &purge.target, args);
-            purge::sweep(&store, &purge.target)
+            store.sweep(purge)
         }
         Action::Purge(purge) => purge::expire(&store, purge, options.is_json),
     }

@@ -1,6 +1,7 @@
 //! Reads which backups the store has, and what each consists of.
 use crate::{
     Coverage, DOWNLOAD_SCRIPT, FinishRecord, NodeRecord, Part, SchemaObject, StartRecord, Store,
+    index::IndexEntry,
 };
 use quorate_lifecycle::check_tag;
 use quorate_node_data::{BackupManifest, STORE_FORMAT, answer};
@@ -45,6 +46,22 @@ impl BackupState {
 }
 
 impl Backup {
+    fn of(entry: &IndexEntry) -> Self {
+        let (start, finish) = (entry.start.clone(), entry.finish.clone());
+        Self { start, finish, is_damaged: !entry.damaged_parts.is_empty() }
+    }
+
+    /// Returns the backup of an entry, unless its start record is unreadable.
+    pub(crate) fn readable(entry: &IndexEntry) -> Result<Self, Failure> {
+        Some(Self::of(entry)).filter(|backup| backup.state() != BackupState::Unreadable).ok_or_else(
+            || {
+                let why =
+                    format!("the backup {} is damaged, or from a newer quorate", entry.start.tag);
+                Failure::new("absent", why)
+            },
+        )
+    }
+
     /// Returns how much of the backup is in the store.
     pub fn state(&self) -> BackupState {
         match &self.finish {
@@ -67,21 +84,9 @@ impl Backup {
     }
 }
 
-/// Parses the lines `NAME CONTENT` of the index. Returns the backups, oldest first.
-pub(crate) fn parse_index(text: &str) -> Vec<Backup> {
-    let files: BTreeMap<_, _> = text.lines().filter_map(|line| line.split_once(' ')).collect();
-    let backup = |(name, content): (&&str, &&str)| {
-        let tag = name.strip_suffix(".started.json").filter(|tag| check_tag(tag).is_ok())?;
-        let start = serde_json::from_str(content).ok().filter(|it: &StartRecord| it.tag == tag);
-        let start = start.unwrap_or(StartRecord { tag: tag.into(), ..Default::default() });
-        let finish = files.get(format!("{tag}.finished.json").as_str());
-        let finish = finish.and_then(|content| serde_json::from_str(content).ok());
-        let finish = finish.filter(|it: &FinishRecord| it.job_ms == start.job_ms);
-        let mark = format!("{tag}.damaged.token_");
-        let next = files.range(mark.as_str()..).next();
-        Some(Backup { start, finish, is_damaged: next.is_some_and(|it| it.0.starts_with(&mark)) })
-    };
-    let mut backups = Vec::from_iter(files.iter().filter_map(backup));
+/// Returns the backups of the index, oldest first.
+pub(crate) fn sorted_backups(entries: &BTreeMap<String, IndexEntry>) -> Vec<Backup> {
+    let mut backups = Vec::from_iter(entries.values().map(Backup::of));
     backups.sort_by_key(|it| it.start.started_ms);
     backups
 }
@@ -92,7 +97,7 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// # Errors
     /// The store cannot be read.
     pub fn backups(&self) -> Result<Vec<Backup>, Failure> {
-        Ok(parse_index(&self.read_index()?))
+        Ok(sorted_backups(&IndexEntry::parse_all(&self.read_index()?)))
     }
 
     pub(crate) fn read_index(&self) -> Result<String, Failure> {
@@ -113,24 +118,32 @@ impl<H: Host + Script + Files> Store<'_, H> {
         Ok(text)
     }
 
-    /// Returns the backup with this tag.
+    /// Returns the backup with this tag. For `latest`, call `chosen_tag` first.
     ///
     /// # Errors
     /// The tag is wrong (code `usage`), or the backup is unreadable or the store empty (`absent`).
     pub fn find(&self, tag: &str) -> Result<Backup, Failure> {
+        Backup::readable(&self.find_entry(tag)?)
+    }
+
+    /// Reads only the records of one tag, so that many nodes can ask.
+    pub(crate) fn read_entry(&self, tag: &str) -> Result<Option<IndexEntry>, Failure> {
+        check_tag(tag)?;
+        let text = self.document(self.step("", "read_index_of_tag", &[]).env("TAG", tag))?;
+        Ok(IndexEntry::parse_all(&text).remove(tag))
+    }
+
+    pub(crate) fn find_entry(&self, tag: &str) -> Result<IndexEntry, Failure> {
+        if let Some(entry) = self.read_entry(tag)? {
+            return Ok(entry);
+        }
         let backups = self.backups()?;
-        let why = match backups.iter().find(|it| it.start.tag == tag) {
-            Some(backup) if backup.state() != BackupState::Unreadable => return Ok(backup.clone()),
-            Some(_) => format!("the backup {tag} is damaged, or from a newer quorate"),
-            None if backups.is_empty() => self.describe_empty()?,
-            None => {
-                let newest = Vec::from_iter(backups.iter().rev().take(3).map(|it| &*it.start.tag));
-                let newest = newest.join(", ");
-                let why = format!("the store has no backup {tag}; the newest are {newest}");
-                return Err(Failure::usage(why));
-            }
-        };
-        Err(Failure::new("absent", why))
+        if backups.is_empty() {
+            return Err(Failure::new("absent", self.describe_empty()?));
+        }
+        let newest = Vec::from_iter(backups.iter().rev().take(3).map(|it| &*it.start.tag));
+        let newest = newest.join(", ");
+        Err(Failure::usage(format!("the store has no backup {tag}; the newest are {newest}")))
     }
 
     /// Returns the records of the nodes that have finished their part, ordered by key.
@@ -260,7 +273,7 @@ mod tests {
             "e.started.json \n".to_owned() + &finish("e"),
             finish("purged"),
         ];
-        let backups = parse_index(&index.concat());
+        let backups = sorted_backups(&IndexEntry::parse_all(&index.concat()));
         assert_eq!(
             Vec::from_iter(backups.iter().map(|it| it.state().word())),
             ["complete", "incomplete", "incomplete", "unreadable", "unreadable"]

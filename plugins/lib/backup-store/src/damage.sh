@@ -4,28 +4,41 @@
 # The content of a mark once all backups that share its bad objects have one too. Before, it is {}.
 spread_mark='{"spread":true}'
 
-# put_marks PART CONTENT: reads tags, and marks this part of each.
+# put_marks PART CONTENT: reads tags, and marks this part of each and of its pins.
 put_marks() (
     marks=$(mktemp -d "$scratch/marks.XXXXXX") || exit
-    while read -r tag; do echo "$2" >"$marks/$tag.damaged.$1.json" || exit; done
+    cat >"$marks.tags" || exit
+    run_rclone_if_found lsf --files-only --include '/*@*.started.json' "$root/index" >"$marks.pins"
+    awk -F @ 'FILENAME == ARGV[1] { marked[$0] = 1; print; next }
+        $1 in marked && sub(/\.started\.json$/, "")' "$marks.tags" "$marks.pins" >"$marks.names" || exit
+    while read -r name; do echo "$2" >"$marks/$name.damaged.$1.json" || exit; done <"$marks.names"
     put_records "$marks" index
 )
 
-# get_list TAG: writes the part's list to $scratch/list, which is empty if a purge has removed it.
-get_list() { run_rclone_if_found cat "$root/lists/$PART/$1.txt" >"$scratch/list"; }
+# search_lists FILE_OF_OBJECTS: prints the names of the lists that have one of the objects. A list
+# that cannot be decrypted is added to $scratch/unreadable, and left out of the next try.
+search_lists() {
+    describe_lists run_rclone >"$scratch/all-lists" &&
+        awk 'FILENAME == ARGV[1] { unreadable[$0] = 1; next } !($4 in unreadable)' \
+            "$scratch/unreadable" "$scratch/all-lists" >"$scratch/readable" || return
+    # shellcheck disable=SC2016 # A program for awk.
+    stream_lists "$scratch/readable" | BAD=$1 parse_lists "$scratch/readable" '
+        BEGIN { while ((getline <ENVIRON["BAD"]) > 0) bad[$0] = 1 }
+        function entry(digest, suffix, list) {
+            if ((digest "." suffix) in bad && !found[list]++) print list
+        }' && return
+    if only_undecryptable; then cat "$scratch/undecryptable" >>"$scratch/unreadable"; fi
+    return 1
+}
 
 # find_users FILE_OF_OBJECTS: prints TAG, and each other tag whose list names one of the objects.
-# The lists are read one at a time, because those of a year take gigabytes.
 find_users() (
     echo "$TAG"
     [ -s "$1" ] || exit 0
-    run_rclone lsf --files-only "$root/lists/$PART" >"$scratch/list-names"
-    sed -nE 's/^([A-Za-z0-9_][A-Za-z0-9_.-]*)\.txt$/\1/p' "$scratch/list-names" | while read -r tag; do
-        [ "$tag" != "$TAG" ] || continue
-        get_list "$tag"
-        awk -v tag="$tag" 'FILENAME == ARGV[1] { bad[$0] = 1; next }
-            ($1 "." $4) in bad { print tag; exit }' "$1" "$scratch/list" || exit
-    done
+    : >"$scratch/unreadable"
+    until_lists_are_read "$scratch/using" search_lists "$1"
+    sed -nE 's/^([A-Za-z0-9_][A-Za-z0-9_.-]*)(@[0-9a-f]+)?\.txt$/\1/p' "$scratch/using" "$scratch/unreadable" |
+        awk -v own="$TAG" '$0 != own && !seen[$0]++'
 )
 
 # mark_damage FILE_OF_OBJECTS: marks the part of TAG, and of every backup that uses one of these
@@ -50,8 +63,8 @@ fail_damaged() {
 
 # fail_document MESSAGE: for a record of the whole backup. An unfinished one may not have it yet.
 fail_document() {
-    get_directory index "$scratch/finish" --include "/$TAG.finished.json"
-    [ -f "$scratch/finish/$TAG.finished.json" ] || fail "$1"
+    get_directory index "$scratch/finish" --include "/$TAG.finished.json" --include "/$TAG@*.finished.json"
+    [ -n "$(ls "$scratch/finish")" ] || fail "$1"
     PART=token_all
     fail_damaged /dev/null "$1"
 }
@@ -62,13 +75,14 @@ spread_damage() {
     open_store
     get_directory "retired/$PART" "$scratch/notices"
     find "$scratch/notices" -type f -exec awk 1 {} + >"$scratch/retired"
-    list_files "data/$PART" >"$scratch/objects"
-    get_list "$TAG"
-    awk 'FILENAME == ARGV[1] { retired[$1] = 1; next }
-        FILENAME == ARGV[2] { present[$2] = 1; next }
-        { object = $1 "." $4 }
-        object in retired || !(object in present) { print object }' \
-        "$scratch/retired" "$scratch/objects" "$scratch/list" >"$scratch/bad"
+    get_part "$PART" "$scratch/part"
+    : >>"$scratch/part/$TAG.txt"
+    { stream_objects && echo @objects; } | awk 'FILENAME == ARGV[1] { retired[$1] = 1; next }
+        FILENAME == ARGV[2] { bad[$1 "." $4] = 1; next }
+        $0 == "@objects" { is_listed = 1 }
+        !($2 in retired) { delete bad[$2] }
+        END { for (object in bad) print object; exit !is_listed }' \
+        "$scratch/retired" "$scratch/part/$TAG.txt" - >"$scratch/bad"
     find_users "$scratch/bad" >"$scratch/users"
     [ -n "$DRY_RUN" ] || put_user_marks
     cat "$scratch/users"
@@ -83,7 +97,9 @@ put_user_marks() {
 }
 
 remove_mark() {
-    echo "$TAG.damaged.$1.json" >"$scratch/mark-names"
+    list_files index >"$scratch/marked"
+    awk -v mark="$TAG.damaged.$1.json" '{ name = $2; sub(/@[0-9a-f]+/, "", name) } name == mark { print $2 }' \
+        "$scratch/marked" >"$scratch/mark-names"
     delete_files index "$scratch/mark-names"
 }
 

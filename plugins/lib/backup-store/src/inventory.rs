@@ -1,13 +1,18 @@
 //! The backups in a cluster's directory with their rings, and the reports to the rings' histories.
 //!
 //! Rings with one `cluster_name` share a directory, such as a cluster and its restored copy.
-use crate::{Backup, BackupState, StartRecord, Store, catalog::parse_index, to_json_line};
+use crate::{
+    Backup, StartRecord, Store,
+    catalog::sorted_backups,
+    index::{IndexEntry, PinState, parse_mark, tag_of},
+    to_json_line,
+};
 use quorate_lifecycle::check_tag;
 use quorate_node_data::answer;
 use quorate_sdk::{
     BackupChange, BackupReport, Backups, Failure, Files, Host, RingRecord, RingRecordMember, Script,
 };
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of the job's ring.
@@ -18,13 +23,47 @@ pub const OWN_RING: u32 = 0;
 pub struct Inventory {
     /// The backups of all rings, oldest first.
     pub backups: Vec<Backup>,
+    entries: BTreeMap<String, IndexEntry>,
     /// The number and the record of each tag's ring.
     rings: BTreeMap<String, (u32, RingRecord)>,
     /// The tag and the part of each mark whose bad files may be in unmarked backups.
-    unspread_marks: Vec<(String, String)>,
+    unspread_marks: BTreeSet<(String, String)>,
 }
 
 impl Inventory {
+    pub(crate) fn entry_of(&self, backup: &Backup) -> Option<&IndexEntry> {
+        self.entries.get(&backup.start.tag)
+    }
+
+    /// Returns the name under which the store has the backup's records.
+    pub(crate) fn source_of<'a>(&'a self, backup: &'a Backup) -> &'a str {
+        self.entry_of(backup).map_or(&backup.start.tag, |entry| &entry.source)
+    }
+
+    /// Returns the `--label` with which one of these backups was made.
+    pub fn label_of(&self, backup: &Backup) -> &str {
+        self.entry_of(backup).map_or("", |entry| &entry.label)
+    }
+
+    /// Returns whether one of these backups is pinned.
+    pub fn pin_of(&self, backup: &Backup) -> PinState {
+        self.entry_of(backup).map(IndexEntry::pin_state).unwrap_or_default()
+    }
+
+    /// Checks that some backup has this label.
+    ///
+    /// # Errors
+    /// None has it (code `usage`).
+    pub fn check_label(&self, label: &str) -> Result<(), Failure> {
+        let labels = BTreeSet::from_iter(self.entries.values().map(|entry| entry.label.as_str()));
+        if labels.contains(label) {
+            return Ok(());
+        }
+        let some = Vec::from_iter(labels.into_iter().take(10)).join(", ");
+        let why = format!("no backup has the label {label}; the store has {some}");
+        Err(Failure::usage(why).for_argument("label"))
+    }
+
     /// Returns a number that the backups of one ring share; `None` if the ring is unreadable.
     pub fn ring_of(&self, backup: &Backup) -> Option<u32> {
         self.rings.get(&backup.start.tag).map(|(number, _)| *number)
@@ -92,22 +131,10 @@ impl Inventory {
     }
 }
 
-/// Returns the tag and the ring of a line of the index, if it is a start record with a ring.
-fn recorded_ring(line: &str) -> Option<(String, RingRecord)> {
-    #[derive(Deserialize)]
-    struct WithRing {
-        ring: RingRecord,
-    }
-    let (tag, content) = line.split_once(".started.json ")?;
-    Some((tag.into(), serde_json::from_str::<WithRing>(content).ok()?.ring))
-}
-
 fn unspread_mark(line: &str) -> Option<(String, String)> {
-    let (name, content) = line.split_once(".json ")?;
-    let (tag, token) = name.rsplit_once(".damaged.token_")?;
-    (check_tag(tag).and(check_tag(&format!("token_{token}"))).is_ok()
-        && !content.contains("\"spread\":true"))
-    .then(|| (tag.into(), format!("token_{token}")))
+    let (file, content) = line.split_once(' ')?;
+    let (tag, part) = parse_mark(file)?;
+    (check_tag(&part).is_ok() && !content.contains("\"spread\":true")).then(|| (tag.into(), part))
 }
 
 fn parse_member(word: &str) -> Option<RingRecordMember> {
@@ -127,30 +154,52 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
     /// The store or the cluster's history cannot be read.
     pub fn inventory(&self) -> Result<Inventory, Failure> {
         let index = self.read_index()?;
-        let backups = parse_index(&index);
-        let mut records = BTreeMap::from_iter(index.lines().filter_map(recorded_ring));
-        self.add_old_rings(&backups, &mut records)?;
+        let entries = IndexEntry::parse_all(&index);
+        let recorded =
+            entries.iter().filter_map(|(tag, entry)| Some((tag.clone(), entry.ring.clone()?)));
+        let mut records = BTreeMap::from_iter(recorded);
+        self.add_old_rings(&entries, &mut records)?;
         let distinct = Vec::from_iter(BTreeSet::from_iter(records.values().cloned()));
         let numbers = self.node().host().group_rings(&distinct)?;
         let numbered = |(tag, record): (String, RingRecord)| {
             Some((tag, (*numbers.get(distinct.binary_search(&record).ok()?)?, record)))
         };
         Ok(Inventory {
-            backups,
+            backups: sorted_backups(&entries),
+            entries,
             rings: records.into_iter().filter_map(numbered).collect(),
             unspread_marks: index.lines().filter_map(unspread_mark).collect(),
         })
     }
 
+    /// Returns the ring that the job is about. A job without a ring of the directory's name can
+    /// only mean the single ring that is there. `advice` ends the error for several rings.
+    pub(crate) fn intended_ring(
+        &self,
+        inventory: &Inventory,
+        advice: &str,
+    ) -> Result<u32, Failure> {
+        let (own, rings) = (self.node().host().backup_context()?.ring, inventory.rings());
+        if !own.members.is_empty() && own.cluster == self.cluster() || rings.contains(&OWN_RING) {
+            return Ok(OWN_RING);
+        }
+        if rings.len() > 1 {
+            let why = "several rings with this cluster_name have backups here";
+            return Err(Failure::usage(format!("{why}: {advice}")));
+        }
+        Ok(rings.first().copied().unwrap_or(OWN_RING))
+    }
+
     /// Adds the rings of the backups that an older quorate has made.
     fn add_old_rings(
         &self,
-        backups: &[Backup],
+        entries: &BTreeMap<String, IndexEntry>,
         records: &mut BTreeMap<String, RingRecord>,
     ) -> Result<(), Failure> {
-        let readable = backups.iter().filter(|backup| backup.state() != BackupState::Unreadable);
-        let old = readable.filter(|backup| !records.contains_key(&backup.start.tag));
-        let tags = String::from_iter(old.flat_map(|backup| [&backup.start.tag, "\n"]));
+        let old = entries
+            .values()
+            .filter(|entry| entry.ring.is_none() && Backup::readable(entry).is_ok());
+        let tags = String::from_iter(old.flat_map(|entry| [&entry.source, "\n"]));
         if tags.is_empty() {
             return Ok(());
         }
@@ -159,7 +208,8 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
         {
             let members = members.split(' ').filter_map(parse_member).collect();
             let record = RingRecord { id: None, cluster: self.cluster().into(), members };
-            records.extend(tags.split_terminator(',').map(|tag| (tag.into(), record.clone())));
+            records
+                .extend(tags.split(',').filter_map(tag_of).map(|tag| (tag.into(), record.clone())));
         }
         Ok(())
     }

@@ -5,31 +5,57 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod acceptance;
 mod catalog;
+mod index;
 mod inventory;
+mod judge;
+mod latest;
 mod node_files;
 mod node_source;
 mod old_snapshots;
+mod pins;
+mod placement;
+mod purge;
+mod purge_choice;
 mod records;
+mod remains;
+mod retention;
 mod schema;
 mod store;
+mod table_sizes;
 mod url;
 
+pub use acceptance::Acceptance;
 pub use catalog::{Backup, BackupState};
+pub use index::PinState;
 pub use inventory::{Inventory, OWN_RING};
+pub use judge::Loss;
+pub use latest::{
+    LATEST_STAGE, LATEST_TAG, chosen_tag, latest_stage, plan_latest, with_chosen_tag,
+};
 pub use node_files::NodeFiles;
 pub use node_source::NodeSource;
 pub use old_snapshots::{OldSnapshots, job_of_tag};
+pub use placement::PLACEMENT_SCRIPT;
+pub use purge::{Purge, PurgeResult};
+pub use purge_choice::{KeepReasons, PurgeTarget};
 pub use records::{Coverage, FinishRecord, NodeRecord, Part, SHA256_PLACEHOLDER, StartRecord};
+pub use remains::{Damage, keyspace_of, needs_replicas};
+pub use retention::Retention;
 pub use schema::SchemaObject;
 pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};
 
 quorate_sdk::instantiate![
     NodeFiles::<Real>::download,
+    NodeFiles::<Real>::download_remains,
+    Store::<Real>::judge,
     NodeSource::read::<Real>,
     OldSnapshots::<Real>::clear_abandoned,
     Store::<Real>::backups,
+    Store::<Real>::choose_latest,
     Store::<Real>::describe_empty,
+    Store::<Real>::expire,
     Store::<Real>::find,
     Store::<Real>::inventory,
     Store::<Real>::manifest,

@@ -1,10 +1,13 @@
 //! A node in a temporary directory: scripts really run, and `testing.sh` plays Cassandra.
 #![allow(clippy::unwrap_used)]
+mod peers;
+
 use quorate_sdk::{
     BackupContext, BackupReport, Backups, CallError, Claim, Claimed, Condition, Content, Cql,
     CqlChange, CqlOptions, CqlRows, Exit, FileFacts, Files, Finished, Host, JobState, Keyspace,
-    Level, Node, NodeFacts, NodeFactsExt, Nodetool, Output, Range, Replicas, Request, RingRecord,
-    RingRecordMember, Script, Shell, Topology, WaitResult, WriteOptions,
+    Level, Node, NodeFacts, NodeFactsExt, NodeValue, Nodetool, Output, Range, Replicas, ReportItem,
+    Request, Results, RingRecord, RingRecordMember, RunStatus, Script, Shell, Topology, WaitResult,
+    WriteOptions,
     testing::{BEGIN_OF_2026, Scripted, facts},
 };
 use std::{
@@ -54,6 +57,7 @@ impl Drop for Machine {
 impl Machine {
     /// The node in a stage of the job `job`.
     pub fn node(&self, stage: &str) -> Node<&Self> {
+        fs::write(format!("{}/stage", self.root), stage).unwrap();
         Node::new(self, self.facts(), Scripted::default().node_in(stage, "UN").context().clone())
     }
 
@@ -93,6 +97,7 @@ impl Machine {
         let (stdin, mut writer) = io::pipe().unwrap();
         writer.write_all(&request.stdin).unwrap();
         drop(writer);
+        let options = quorate_sdk::latest::ActionOptions::from(request.options.clone());
         // With a changed PATH, only a full path avoids a fork of this process.
         let end = Command::new("/bin/sh")
             .args(["-c", text, "sh"])
@@ -104,8 +109,11 @@ impl Machine {
             // rclone ends too soon to need its garbage collector.
             .env("GOGC", "off")
             .env_remove("LD_LIBRARY_PATH")
+            .env_remove("JAVA_HOME")
             .env("PATH", format!("{}/bin:{}", self.root, env::var("PATH").unwrap()))
-            .envs(&request.options.env)
+            .envs(&options.env)
+            // A test gives the secret itself in place of a handle.
+            .envs(&options.secret_env)
             .stdin(stdin)
             .output()
             .unwrap();
@@ -171,7 +179,14 @@ impl Backups for &Machine {
         let host_id = self.file("ring").unwrap_or_else(|| "a".into());
         let members = vec![RingRecordMember { host_id, address, token: None }];
         let ring = RingRecord { id: None, cluster: "test".into(), members };
-        Ok(BackupContext { ring, has_approvals: self.file("approvals").is_some() })
+        let single = r#"{"shop": {"class": "SimpleStrategy", "replication_factor": "1"}}"#;
+        let replication = serde_json::from_str(single).unwrap();
+        Ok(BackupContext {
+            ring,
+            has_approvals: self.file("approvals").is_some(),
+            replication,
+            last_drilled: self.file("last-drilled"),
+        })
     }
     fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError> {
         let own = self.backup_context()?.ring;
@@ -196,9 +211,42 @@ impl Backups for &Machine {
     }
 }
 
+/// A value goes to `value-STAGE`, for the stage of the newest node. The report goes to `report`.
+impl Results for &Machine {
+    fn targets(&self) -> Vec<String> {
+        vec![self.facts().key]
+    }
+    fn set_value(&self, json: &str) -> Result<(), CallError> {
+        let stage = self.file("stage").unwrap_or_default();
+        fs::write(format!("{}/value-{stage}", self.root), json).unwrap();
+        Ok(())
+    }
+    fn values(&self, stage: &str) -> Result<Vec<NodeValue<String>>, CallError> {
+        Ok(vec![self.value_of(stage, &self.facts().key)?])
+    }
+    fn value_of(&self, stage: &str, node: &str) -> Result<NodeValue<String>, CallError> {
+        let value = self.file(&format!("value-{stage}"));
+        Ok(NodeValue { node: node.into(), status: RunStatus::Done, value })
+    }
+    fn add_to_report(&self, item: ReportItem) -> Result<(), CallError> {
+        let report = self.file("report").unwrap_or_default();
+        fs::write(format!("{}/report", self.root), format!("{report}{item:?}\n")).unwrap();
+        Ok(())
+    }
+}
+
+/// The script `cql` gets each statement, and prints rows of one column, or the code of its failure.
 impl Cql for &Machine {
-    fn query(&self, _: &str, _: &CqlOptions) -> Result<CqlRows, CallError> {
-        Err(CallError::new("cql-login", "the test's node has no CQL"))
+    fn query(&self, statement: &str, _: &CqlOptions) -> Result<CqlRows, CallError> {
+        let Some(script) = self.file("cql") else {
+            return Err(CallError::new("cql-login", "the test's node has no CQL"));
+        };
+        let end = self.run(&script, &[statement.into()], &Request::default());
+        let rows = end.stdout.text().unwrap().lines().map(|line| vec![line.into()]).collect();
+        match end.succeeded() {
+            true => Ok(CqlRows { rows, ..CqlRows::default() }),
+            false => Err(CallError::new(end.stdout.text().unwrap().trim(), "the statement failed")),
+        }
     }
 }
 

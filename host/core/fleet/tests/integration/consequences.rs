@@ -27,6 +27,7 @@ fn heaviest_stage_decides_the_class() {
         ("down", json!({}), StopsNodes),
         ("none", json!({"no-way-back": "files are gone"}), Irreversible),
         ("down", json!({"risks-data": true}), Irreversible),
+        ("none", json!({"removes-backups": true}), Irreversible),
         ("load", json!({"change": {"kind": "join"}}), Irreversible),
         ("none", json!({"cluster-change": "delete"}), Irreversible),
     ] {

@@ -1,4 +1,5 @@
 //! Collects what one job says about backups: the one that it made, and changes of earlier ones.
+use super::drills::DrillReader;
 use crate::{JobCommand, JobView, JournalEntry, Record};
 use quorate_contract::{BackupChange, BackupReport, CommandRole, RingRecord};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
@@ -36,6 +37,10 @@ pub struct BackupReports {
     made_complete: Option<bool>,
     /// The changes of earlier backups.
     pub changes: Vec<ChangedBackups>,
+    /// The job's drill.
+    pub drill: DrillReader,
+    /// The tables of each restore, and the time of its report.
+    pub restores: Vec<(Vec<String>, u64)>,
 }
 
 impl BackupReports {
@@ -44,14 +49,17 @@ impl BackupReports {
         command.reports_backups.unwrap_or_else(|| command.roles().has(CommandRole::Backup))
     }
 
-    /// Adds a record of the job, if it is a report.
+    /// Adds a record of the job.
     pub fn apply(&mut self, view: &JobView, entry: &JournalEntry) {
-        let Record::BackupReported { report, .. } = &entry.record else { return };
         if !Self::count_for(&view.definition.command) {
             return;
         }
+        self.drill.apply(view, entry);
+        let Record::BackupReported { report, .. } = &entry.record else { return };
         match &**report {
             BackupReport::Made { complete } => self.made_complete = Some(*complete),
+            BackupReport::Drill { .. } => {}
+            BackupReport::Restored { tables } => self.restores.push((tables.clone(), entry.at)),
             BackupReport::Changed { backups, ring, to } => self.changes.push(ChangedBackups {
                 backups: backups.clone(),
                 ring: ring.as_ref().map(recorded_identity),
@@ -67,14 +75,21 @@ impl BackupReports {
         let (definition, job) = (&view.definition, &view.job);
         // A node that joined or left meanwhile has moved data between the nodes' snapshots.
         let mut members = definition.topology.ids().chain(job.topology().ids());
+        // A purge at the end of the job does not decide whether the backup counts.
+        let planned = &job.policy().stages;
+        let before_purge = (planned.iter().rposition(|stage| !stage.planned.removes_backups))
+            .filter(|last| last + 1 < planned.len())
+            .and_then(|last| job.stages().get(..=last))
+            .filter(|runs| runs.iter().all(|run| run.ended_at.is_some()));
+        let stages = before_purge.unwrap_or(job.stages()).iter().zip(&job.policy().stages);
         // A stage for one node skips that node if it fails, and takes another.
-        let stages = job.stages().iter().zip(&job.policy().stages);
         let ended = stages.filter(|(run, stage)| run.ended_at.is_some() && !stage.planned.once);
         let phases = ended.flat_map(|(run, _)| run.nodes.values().copied());
-        let mut phases = phases.chain(job.nodes().values().map(|run| run.phase));
+        let current = job.nodes().values().filter(|_| before_purge.is_none());
+        let mut phases = phases.chain(current.map(|run| run.phase));
         let is_complete = Self::count_for(&definition.command)
             && self.made_complete.unwrap_or_else(|| is_unreported_backup(&definition.command))
-            && job.end() == Some(&JobEnd::Completed)
+            && (before_purge.is_some() || job.end() == Some(&JobEnd::Completed))
             && members.all(|node| definition.targets.contains(&node))
             && phases.all(|phase| phase == NodePhase::Done);
         is_complete

@@ -1,6 +1,7 @@
 //! Integration tests of `quorate-journal`, in one binary so that they link once.
 #![allow(clippy::unwrap_used)]
 
+mod backup_with_purge;
 mod backups;
 mod coverage;
 mod formats;

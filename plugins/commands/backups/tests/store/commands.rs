@@ -32,7 +32,7 @@ fn damage_is_found_and_not_inherited() {
     site.backups("verify", json!({"quick": true})).unwrap();
     assert!(site.backups("verify", json!({})).unwrap_err().message.contains("bad files: 1"));
     let failure = site.restored_rows("backup-1").unwrap_err();
-    assert!(failure.message.contains("nb-1-big-Data.db is damaged"), "{failure}");
+    assert!(failure.message.contains("damaged SSTables in shop.carts"), "{failure}");
     site.sh(&format!("rm {}", site.object("two")));
     let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
     assert!(failure.message.contains("bad files: 1"), "{failure}");
@@ -79,7 +79,9 @@ fn purge_without_an_index_deletes_nothing() {
     site.sh("mv index store/test/index");
     site.backups("purge", json!({"tag": "backup-1", "dry-run": true})).unwrap();
     assert_eq!(site.complete_tags(), ["backup-1"]);
-    site.backups("purge", json!({"tag": "backup-1"})).unwrap();
+    let refusal = site.backups("purge", json!({"tag": "backup-1"})).unwrap_err();
+    assert!(refusal.message.ends_with("or add --allow-last"), "{refusal}");
+    site.backups("purge", json!({"tag": "backup-1", "allow-last": true})).unwrap();
     assert_eq!(site.sh("find store -type f"), "");
 }
 

@@ -218,7 +218,7 @@ fn every_complete_backup_of_a_random_sequence_restores() {
                 let any_tag = format!("backup-{:03}", 1 + below(u64::from(jobs.started) + 1));
                 jobs.start(match below(8) {
                     0..5 => None,
-                    5 => Some(json!({"tag": any_tag})),
+                    5 => Some(json!({"tag": any_tag, "allow-last": true})),
                     _ => Some(json!({"keep-last": 1 + below(2)})),
                 });
                 continue;

@@ -74,7 +74,7 @@ fn purge_keeps_the_backups_of_another_ring() {
     assert_eq!(site.complete_tags(), ["backup-of-copy", "backup-of-original"]);
     expire(&site, json!({"keep-last": 1, "all-rings": true})).unwrap();
     assert_eq!(site.complete_tags().len(), 2);
-    expire(&site, json!({"tag": "backup-of-copy", "all-rings": true})).unwrap();
+    expire(&site, json!({"tag": "backup-of-copy", "all-rings": true, "allow-last": true})).unwrap();
     assert_eq!(site.complete_tags(), ["backup-of-original"]);
     assert!(site.sh("tail -n 1 reports").contains(r#""host-id":"copy""#));
 }

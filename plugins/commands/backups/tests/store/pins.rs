@@ -1,0 +1,77 @@
+//! Pins, beside the purge of this version and of the released one.
+use crate::{released::GOLDEN, site::Site};
+use serde_json::{Value, json};
+
+/// Removes the golden backup with the scripts of 1d9d2f63, as its `purge --tag` does.
+const RELEASED_PURGE: &str = "export STORE=$PWD/store CLUSTER=test BACKEND= MAY_BE_EMPTY=yes
+    echo backup-golden | sh released remove_backups; sh released sweep 0 1";
+
+fn golden() -> Value {
+    json!({"tag": "backup-golden"})
+}
+
+fn site() -> Site {
+    let site = Site::new();
+    site.sh(&format!(
+        r#"cp -R '{GOLDEN}/1d9d2f63/backup-store/.' store
+        set -- plugins/lib/node-data/src/prelude.sh plugins/lib/backup-store/src/store.sh \
+            plugins/commands/backups/src/purge.sh
+        tar -xf '{GOLDEN}/1d9d2f63/plugin-source.tar.xz' "$@"
+        echo '"$@"' | cat "$@" - >released"#
+    ));
+    site
+}
+
+/// Runs a line of shell once, before the first call of rclone that matches the pattern.
+fn before_rclone(site: &Site, pattern: &str, line: &str) {
+    site.sh(&format!(
+        r#"printf '%s\n' '#!/bin/sh' 'PATH=${{PATH#*:}}' \
+            'case $* in {pattern}) if mkdir fired; then {line}; fi >/dev/null; esac' \
+            'exec rclone "$@"' >bin/rclone; chmod +x bin/rclone"#
+    ));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn pinned_backup_outlives_the_released_purge() {
+    let site = site();
+    assert_eq!(site.backups("pin", golden()).unwrap(), "pinned backup-golden");
+    site.sh(RELEASED_PURGE);
+    assert_eq!(site.sh("find store -name 'backup-golden.*'"), "");
+    assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");
+    let removal = json!({"tag": "backup-golden", "allow-last": true});
+    assert!(site.backups("purge", removal.clone()).unwrap_err().message.contains("is pinned"));
+
+    site.sh(&format!("echo onf >{}", site.object("one")));
+    site.backups("verify", golden()).unwrap_err();
+    site.sh(RELEASED_PURGE);
+    assert_eq!(site.complete_tags(), [""; 0]);
+
+    site.backups("unpin", golden()).unwrap();
+    assert_eq!(site.backups("show", json!({})).unwrap(), "showed backup-golden");
+    site.backups("purge", removal).unwrap();
+    assert_eq!(site.sh("find store -type f"), "");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn pin_fails_if_a_purge_overtakes_it() {
+    let site = site();
+    before_rclone(&site, "*copy*/lists/token_-5", RELEASED_PURGE);
+    let failure = site.backups("pin", golden()).unwrap_err();
+    assert!(failure.message.starts_with("a purge has removed"), "{failure}");
+    assert_eq!(site.sh("ls store/test/index"), "");
+    assert!(site.sh("cat reports").contains(r#""to":"removed""#));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn purge_spares_a_pin_that_overtakes_it() {
+    let site = site();
+    site.backups("pin", golden()).unwrap();
+    site.sh("mkdir late; mv store/test/index/*@* late");
+    before_rclone(&site, "*delete*/index", "mv late/* store/test/index");
+    let purged = site.backups("purge", json!({"tag": "backup-golden", "allow-last": true}));
+    assert_eq!(purged.unwrap(), "deleted 0 files, 0 B");
+    assert_eq!((site.complete_tags().len(), site.read("reports")), (1, None));
+}

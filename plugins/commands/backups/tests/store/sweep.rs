@@ -1,0 +1,65 @@
+//! The stream of lists, from which a purge learns which objects are in use.
+use crate::site::{DATA, Site};
+use serde_json::json;
+
+const LISTS: &str = "store/test/lists/token_-5";
+
+fn site() -> Site {
+    let site = Site::new();
+    site.sh(&format!(":\n{}", include_str!("many_lists.sh")));
+    site
+}
+
+/// Returns the error, if there is one, and the number of objects that are left of 23.
+fn sweep(site: &Site) -> (Option<String>, usize) {
+    let given = json!({"action": "purge", "keep-last": 1, "bandwidth": "9M"});
+    let (node, args) = site.node("job", "sweep", &given);
+    let error = command_backups::run(&node, &args).err().map(|failure| failure.message);
+    (error, site.sh(&format!("ls {DATA}")).lines().count())
+}
+
+/// A list is half written, and the next one changes after the notice, but keeps its size and time.
+#[test]
+#[ignore = "needs rclone"]
+fn only_unfinished_lists_are_read_again() {
+    let site = site();
+    site.sh(&format!(
+        r#": >store/test/index/c-1.started.json; : >store/test/index/c-2.started.json
+        head -c 72 entry-97 >{LISTS}/c-1.txt; touch -r entry-97 entry-98
+        cp -p entry-97 {LISTS}/c-2.txt
+        echo 'case $* in *copy*/retired/token_-5) cp -p entry-98 {LISTS}/c-2.txt; esac' >fault"#
+    ));
+    assert_eq!(sweep(&site), (None, 22));
+    assert_eq!(site.sh(&format!("ls {DATA} | grep -o '9[89]'")), "98");
+    assert_eq!(site.sh("cat reads"), "--bwlimit 9M 20\n--bwlimit 9M 2\n--bwlimit 9M 2");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn failed_or_short_read_deletes_nothing() {
+    let site = site();
+    for (fault, expected) in [
+        (format!("cat {LISTS}/b-1.txt; exit 0"), "sizes differ"),
+        (format!("cat {LISTS}/*; exit 1"), "rclone cat failed"),
+    ] {
+        site.sh(&format!("echo 'if [ $3 = cat ]; then {fault}; fi' >fault"));
+        let (error, left) = sweep(&site);
+        assert!(error.as_ref().unwrap().contains(expected) && left == 23, "{error:?} {left}");
+    }
+    site.sh(&format!(": >fault; truncate -s -9 {LISTS}/b-20.txt"));
+    let (error, left) = sweep(&site);
+    assert!(error.unwrap().contains("b-20.txt is damaged") && left == 23);
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn users_of_an_object_are_found_in_one_stream() {
+    let site = site();
+    site.sh(&format!("truncate -s -9 {LISTS}/b-1.txt; printf '%064d.%016d\\n' 10 7 >bad"));
+    let (node, args) = site.node("job", "verify", &json!({}));
+    let store = quorate_backup_store::StoreOptions::require(&args).unwrap().open(&node, "test");
+    let call = store.step("users() { open_store; find_users bad; }\n", "users", &[]);
+    let users = quorate_node_data::answer(call.env("TAG", "b-0").env("PART", "token_-5"));
+    assert_eq!(users.unwrap(), "b-0\nb-10\nb-9\n");
+    assert_eq!(site.sh("cat reads"), "--bwlimit off 20");
+}

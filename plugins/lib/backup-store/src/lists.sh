@@ -1,0 +1,112 @@
+# Reads the lists of PART as one stream, since those of a year take gigabytes, and finds the copies
+# that pins have made. Needs store.sh.
+# shellcheck disable=SC2154 # $root and $scratch are set by open_store.
+
+# Prints `BYTES OBJECT` for each object of the part. rclone holds a whole directory in memory,
+# except in the recursive listing of a bucket.
+stream_objects() {
+    case $root in
+    /*)
+        [ ! -e "$root/data/$PART" ] ||
+            find -H "$root/data/$PART" -ignore_readdir_race -maxdepth 1 -type f -printf '%s %f\n'
+        ;;
+    *) run_rclone_if_found lsf --recursive --files-only --format sp --separator ' ' "$root/data/$PART" ;;
+    esac
+}
+
+# describe_lists RUN_RCLONE: prints `BYTES DATE TIME NAME` for each list, in the order of a stream.
+describe_lists() {
+    "$1" lsf --files-only --fast-list=false --include '/*.txt' --format stp --separator ' ' "$root/lists/$PART"
+}
+
+# stream_lists DESCRIPTION: prints the lists that the file describes, and a last line on success.
+stream_lists() {
+    cut -d ' ' -f 4- "$1" >"$scratch/list-names" || return
+    [ ! -s "$1" ] || run_rclone cat --bwlimit "$BANDWIDTH" --max-depth 1 --fast-list=false --no-traverse=false \
+        --files-from-raw "$scratch/list-names" "$root/lists/$PART"
+    printf '\n@lists\n'
+}
+
+# parse_lists DESCRIPTION PROGRAM: runs awk on such a stream, and fails unless it has every byte.
+# The program defines entry(digest, suffix, list), and gets the lines after the stream. `cut_list`
+# names a list that is empty or ends within a line. The next list continues that line, so an entry
+# is read from its end.
+parse_lists() {
+    LISTS=$1 awk '
+        BEGIN {
+            while ((getline <ENVIRON["LISTS"]) > 0) {
+                list_name[++lists] = $4
+                list_end[lists] = expected += $1
+                if ($1 == 0) cut_list = $4
+            }
+            current = 1
+        }
+        !is_whole {
+            if ($0 == "@lists") {
+                if (offset != expected + 1) {
+                    print "their sizes differ from the listing" | "cat >&2"
+                    exit
+                }
+                is_whole = 1
+                next
+            }
+            line_start = offset
+            offset += length($0) + 1
+            for (; current <= lists && offset > list_end[current]; current++)
+                if (line_start < list_end[current]) cut_list = list_name[current]
+            if (NF >= 4) entry(substr($(NF - 3), length($(NF - 3)) - 63), $NF, list_name[current])
+            next
+        }
+        END { if (!is_whole) exit 1 }'"$2"
+}
+
+# until_lists_are_read OUTPUT COMMAND...: repeats a command that lists and reads lists, because
+# other jobs may write or remove one meanwhile. The command must check each status itself.
+until_lists_are_read() {
+    lists_output=$1
+    shift
+    for _ in 1 2 3; do
+        if ("$@") >"$lists_output" 2>"$scratch/list-error"; then return; fi
+    done
+    if only_undecryptable; then
+        fail "lists/$PART/$(sed 1q "$scratch/undecryptable") is damaged: purge that backup with --tag"
+    fi
+    fail "cannot read the lists of $PART: $(tail -n 1 "$scratch/list-error")"
+}
+
+# Sets $pin to the name of a finished copy of TAG, or to nothing. No purge removes the copy of a pin
+# that is in force, so that one comes first.
+find_pin() {
+    run_rclone_if_found lsf --files-only --include "/$TAG@*" "$root/index" >"$scratch/pin-records"
+    pin=$(awk '{ present[$0] = 1 }
+        sub(/\.started\.json$/, "") && /@[0-9a-f]+$/ { names[$0] = 1 }
+        END {
+            for (name in names)
+                if ((name ".finished.json") in present && (!best || (best ".unpinned.json") in present)) best = name
+            print best
+        }' "$scratch/pin-records")
+}
+
+# add_pinned_part PART LOCAL_DIRECTORY: takes the manifest and the list from a pin if one is missing.
+add_pinned_part() {
+    [ ! -f "$2/$TAG.json" ] || [ ! -f "$2/$TAG.txt" ] || return 0
+    find_pin
+    [ -n "$pin" ] || return 0
+    get_directory "lists/$1" "$2" --include "/$pin.json" --include "/$pin.txt"
+    for ending in json txt; do [ ! -f "$2/$pin.$ending" ] || mv "$2/$pin.$ending" "$2/$TAG.$ending"; done
+}
+
+# add_pinned_document LOCAL_DIRECTORY NAME: does the same for a file of backups/TAG.
+add_pinned_document() {
+    [ ! -f "$1/$2" ] || [ ! -f "$1/SHA256SUMS" ] || return 0
+    find_pin
+    [ -z "$pin" ] || get_directory "backups/$pin" "$1" --include "/$2" --include /SHA256SUMS
+}
+
+# Like read_index, but downloads only the records whose names begin with TAG.
+read_index_of_tag() {
+    open_store
+    get_directory index "$scratch/index" --include "/$TAG.*" --include "/$TAG@*"
+    print_records "$scratch/index" >"$scratch/records"
+    hand_over "$scratch/records"
+}
