@@ -248,9 +248,17 @@ async fn backup_uploads_once_and_restore_loads_once() {
     )
     .await;
     assert_eq!(env.order_rows(), rows);
-    env.assert_each_ran("import", 1);
+    assert_only_lost_imports_repeat(&env);
     assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;
+}
+
+/// Each node imports over JMX. The plugin repeats an import whose answer the kill has lost, and
+/// that takes only the files that are left.
+fn assert_only_lost_imports_repeat(env: &TestEnv) {
+    env.assert_each_ran("import", 0);
+    let imports = [0, 1].map(|node| env.sim.reads_of(node, "import"));
+    assert!(matches!(imports, [2, 1 | 2] | [1, 2]), "{imports:?}");
 }
 
 /// Marks each transfer of SSTables.
@@ -273,7 +281,7 @@ async fn backup_to_the_store_uploads_once_and_restore_loads_once() {
     let flags = format!("{store} --tag {tag} {ORDERS} --yes-through load");
     run_with_kills(&env, "restore --store", &split_args(&flags)).await;
     assert_eq!(env.order_rows(), rows);
-    env.assert_each_ran("import", 1);
+    assert_only_lost_imports_repeat(&env);
     assert_eq!(env.snapshot_counts(), [0; 2]);
     env.shutdown_unharmed().await;
 }

@@ -16,16 +16,16 @@ pub const DEFAULT_BEANS: &[&str] = &[
     "org.apache.cassandra.metrics:*",
 ];
 
-/// The node and the time limit of a read over JMX.
+/// The node and the time limit of a call over JMX.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct JmxOptions {
-    /// The key of the node to read. If absent, the current node.
+    /// The key of the node. If absent, the current node.
     #[serde(skip_serializing_if = "is_default")]
     pub node: Option<String>,
-    /// The time limit in milliseconds. If absent, one minute.
+    /// The time limit in milliseconds. If absent, a read has one minute, and a change 30 days.
     #[serde(skip_serializing_if = "is_default")]
     pub timeout_ms: Option<u64>,
 }

@@ -21,6 +21,7 @@ mod files;
 mod frozen;
 mod help;
 mod jmx;
+mod jmx_operation;
 mod machines;
 mod manifest;
 mod permission;
@@ -46,6 +47,7 @@ pub use files::{FileFacts, Upload, WriteOptions};
 pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};
 pub use help::{CommandHelp, HelpGroup, UsageHint};
 pub use jmx::{DEFAULT_BEANS, JMX_UNAVAILABLE, JmxOptions};
+pub use jmx_operation::JmxOperation;
 pub use machines::{Machine, NewMachine};
 pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};
 pub use permission::Permission;
@@ -58,7 +60,7 @@ pub use results::{NodeValue, ReportItem, ResultBuffer, ResultError, RunResult, R
 pub use ring_change::{ChangeKind, RingChange};
 pub use roles::{ArgumentRole, CommandRole};
 pub use strategy::{Group, Proposal, StrategyFact};
-pub use streams::{StreamKind, Streams};
+pub use streams::{DataTransfer, StreamKind, Streams};
 
 /// The documents that have outgrown the released types of the same names. These have every member,
 /// and will get more, so build them with `..`.

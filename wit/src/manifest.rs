@@ -72,6 +72,9 @@ pub struct Manifest {
     /// metrics, and the JVM's memory and garbage collectors.
     #[serde(default, skip_serializing_if = "is_default")]
     pub beans: Vec<String>,
+    /// The names of the operations that it invokes through `jmx-change`. Others are denied.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub jmx_operations: Vec<String>,
     /// The oldest host version that the component runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
@@ -207,6 +210,9 @@ pub struct Argument {
     /// The values of a single text with which the command has the role `irreversible`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub irreversible_values: Vec<String>,
+    /// The values of a single text with which the command has the role `drill`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub drill_values: Vec<String>,
     /// The default in the jobs of a server's schedule; `true` for a flag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheduled_default: Option<String>,

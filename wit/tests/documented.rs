@@ -49,6 +49,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "Upload" => again::<contract::Upload>(text),
             "CqlOptions" => again::<contract::CqlOptions>(text),
             "CqlRows" => again::<contract::CqlRows>(text),
+            "JmxOperation" => again::<contract::JmxOperation>(text),
             "JmxOptions" => again::<contract::JmxOptions>(text),
             "Machine" => again::<contract::Machine>(text),
             "ErrorExtra" => again::<contract::latest::ErrorExtra>(text),
@@ -64,7 +65,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 32);
+    assert_eq!(seen, 33);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

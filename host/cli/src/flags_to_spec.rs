@@ -293,6 +293,7 @@ mod tests {
             scheduled_default: None,
             reading_values: Vec::new(),
             irreversible_values: Vec::new(),
+            drill_values: Vec::new(),
             shown_as: None,
             hidden: false,
             trailing: name == "argv",
@@ -335,6 +336,7 @@ mod tests {
             directories: Vec::new(),
             writable_directories: Vec::new(),
             beans: Vec::new(),
+            jmx_operations: Vec::new(),
         }
     }
 

@@ -217,6 +217,9 @@ pub(crate) fn command_page(
         _ if !headed.is_empty() => &FEW_FLAGS,
         _ => &COMMON_FLAGS,
     };
+    let approves_stage = examples.iter().any(|example| example.contains(" --yes-through "));
+    let names =
+        Vec::from_iter(names.iter().copied().chain(approves_stage.then_some("yes-through")));
     let find = |name: &&str| shared.iter().find(|arg| arg.get_long() == Some(name));
     let common: Vec<Row> = match shared.len() <= names.len() {
         true => shared.iter().map(|arg| flag_row(arg)).collect(),
@@ -324,6 +327,7 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         directories: Vec::new(),
         writable_directories: Vec::new(),
         beans: Vec::new(),
+        jmx_operations: Vec::new(),
     });
     for id in ProviderArgs::IDS {
         command = command.mut_arg(id, |arg| arg.hide(false));

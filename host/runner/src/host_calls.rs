@@ -267,6 +267,11 @@ impl NodeCalls {
         self.actions.terminator.kill(self.actions.admission.settings.observes).await
     }
 
+    /// Reports as lost a JMX operation that an earlier process may have sent.
+    pub(crate) async fn lose_operation(&self, call: JmxCall) -> Result<JmxAnswer, CallError> {
+        jmx_calls::close_interrupted(&self.peers, call).await
+    }
+
     /// Sleeps until `end`, in milliseconds since 1970, but for `max_ms` at most.
     pub(crate) async fn sleep_remaining(&self, end: u64, max_ms: u64) {
         let clock = &*self.access.clock;
@@ -280,7 +285,7 @@ impl HostCalls for NodeCalls {
     }
 
     fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
-        Box::pin(jmx_calls::run(&self.peers, call))
+        Box::pin(jmx_calls::run(&self.peers, &self.actions.admission, call))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {

@@ -1,6 +1,6 @@
 //! Matches a replay's calls against the journalled ones. `continue` and `plugin test` share this.
 use quorate_journal::{CallAnswer, CallRequest, PastCall};
-use quorate_ports::{ActionKind, ActionRequest, CallError, CqlCall};
+use quorate_ports::{ActionKind, ActionRequest, CallError};
 use std::{
     collections::VecDeque,
     sync::{Mutex, MutexGuard, PoisonError},
@@ -85,10 +85,9 @@ impl PastCalls {
         Ok(())
     }
 
-    /// Takes the next journalled call if it is the intent of this change. Returns `true` if so.
-    pub(crate) fn skip_intent(&self, call: &CqlCall) -> bool {
-        let intent = CallRequest::CqlIntent(call.clone());
-        self.left().pop_front_if(|past| past.request == intent).is_some()
+    /// Takes the next journalled call if it is this intent of a change. Returns `true` if so.
+    pub(crate) fn skip_intent(&self, intent: &CallRequest) -> bool {
+        self.left().pop_front_if(|past| past.request == *intent).is_some()
     }
 
     pub(crate) fn next_request(&self) -> Option<CallRequest> {

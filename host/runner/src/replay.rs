@@ -15,9 +15,10 @@ use quorate_contract::{
 use quorate_journal::{CallAnswer, CallRequest, JobCall, JobValues, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
-    JmxAnswer, JmxCall, LogLevel, PeerRead, PeerScript, ProgressCount, Secret,
+    JmxAnswer, JmxCall, JmxOperation, JmxRequest, LogLevel, PeerRead, PeerScript, ProgressCount,
+    Secret,
 };
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Answers a run's host calls: first from the journal, then live. A new run has no journalled
 /// calls.
@@ -28,6 +29,8 @@ pub(crate) struct Replay {
     lacks_refusals: bool,
     values: Arc<JobValues>,
     result: Mutex<Option<RunResult>>,
+    /// The JMX operations that were lost, and have not succeeded since.
+    lost_operations: Mutex<Vec<JmxCall>>,
 }
 
 impl Replay {
@@ -39,6 +42,7 @@ impl Replay {
             lacks_refusals: false,
             values,
             result: Mutex::default(),
+            lost_operations: Mutex::default(),
         }
     }
 
@@ -56,7 +60,9 @@ impl Replay {
     /// Returns `true` if the effect of the command is unknown, or an earlier attempt may still run.
     pub(crate) fn has_unknown_effects(&self) -> bool {
         let live = &self.calls;
-        live.state.has_lost_calls() || live.actions.handed_on.has_leftover()
+        live.state.has_lost_calls()
+            || live.actions.handed_on.has_leftover()
+            || !self.lost_operations().is_empty()
     }
 
     /// Returns the value and report of a run that has ended, if it has any.
@@ -100,11 +106,19 @@ impl Replay {
         end
     }
 
-    /// Passes over the intents of a change: one for each process that tried to send it.
-    fn skip_intents(&self, call: &CqlCall) {
-        while self.past.skip_intent(call) {
+    /// Passes over the intents of a change: one for each process that tried to send it. Returns
+    /// `true` if there was one.
+    fn skip_intents(&self, intent: &CallRequest) -> bool {
+        let mut was_intended = false;
+        while self.past.skip_intent(intent) {
             self.calls.log.next_call();
+            was_intended = true;
         }
+        was_intended
+    }
+
+    fn lost_operations(&self) -> MutexGuard<'_, Vec<JmxCall>> {
+        self.lost_operations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the journalled call that corresponds to `request`, or `None` if the call is new.
@@ -164,16 +178,25 @@ impl HostCalls for Replay {
 
     fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
         Box::pin(async move {
-            match recalled!(self, CallRequest::Jmx(call.clone()), CallAnswer::Jmx) {
+            let was_intended = self.skip_intents(&CallRequest::JmxIntent(call.clone()));
+            let answer = match recalled!(self, CallRequest::Jmx(call.clone()), CallAnswer::Jmx) {
                 Some(answer) => answer,
-                None => self.calls.jmx(call).await,
+                None if was_intended => self.calls.lose_operation(call.clone()).await,
+                None => self.calls.jmx(call.clone()).await,
+            };
+            match &answer {
+                Ok(_) => self.lost_operations().retain(|lost| *lost != call),
+                // It changes no data, and the plugin can see whether the repairs have ended.
+                Err(_) if call.request == JmxRequest::Invoke(JmxOperation::TerminateRepairs) => {}
+                Err(error) => self.lost_operations().extend(error.is_lost().then_some(call)),
             }
+            answer
         })
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {
         Box::pin(async move {
-            self.skip_intents(&call);
+            self.skip_intents(&CallRequest::CqlIntent(call.clone()));
             match recalled!(self, CallRequest::Cql(call.clone()), CallAnswer::Cql) {
                 Some(answer) => answer,
                 None => self.calls.cql(call).await,

@@ -13,20 +13,22 @@ pub(crate) fn run(world: &World, argv: &[String]) -> ToolReply {
     let (Some(hosts), Some(folder)) = (hosts, argv.last()) else {
         return ToolReply::new(1, "", "Initial hosts must be specified (-d)\n");
     };
-    match load(world, hosts, Path::new(folder)) {
+    match load(world, Some(hosts), Path::new(folder)) {
         Ok(()) => ToolReply::out("Established connection to initial hosts\nSummary statistics:\n"),
         Err(error) => ToolReply::new(1, "", format!("{error}\n")),
     }
 }
 
-fn load(world: &World, hosts: &str, folder: &Path) -> io::Result<()> {
+/// Cassandra's built-in loader has no `hosts`, because it needs no CQL.
+pub(crate) fn load(world: &World, hosts: Option<&str>, folder: &Path) -> io::Result<()> {
     let fail = |why: String| Err(io::Error::other(why));
     if !folder.is_absolute() || !folder.is_dir() {
         return fail(format!("Unknown directory: {} (give its whole path)", folder.display()));
     }
     world.with_cluster(|cluster, _| {
-        let mut contacts = hosts.split(',').filter_map(|host| cluster.node_at(host));
-        if !contacts.any(|node| cluster.node(node).serves_network()) {
+        let mut contacts =
+            hosts.unwrap_or_default().split(',').filter_map(|host| cluster.node_at(host));
+        if hosts.is_some() && !contacts.any(|node| cluster.node(node).serves_network()) {
             return fail("NoHostAvailableException: All host(s) tried for query failed".into());
         }
         let schema = world.schema();

@@ -14,6 +14,7 @@ func peerScriptHost(host Host) PeerScriptHost { return host.(PeerScriptHost) }
 func cqlHost(host Host) CQLHost             { return host.(CQLHost) }
 func cqlChangeHost(host Host) CQLChangeHost { return host.(CQLChangeHost) }
 func jmxHost(host Host) JMXHost             { return host.(JMXHost) }
+func jmxChangeHost(host Host) JMXChangeHost { return host.(JMXChangeHost) }
 func machinesHost(host Host) MachinesHost   { return host.(MachinesHost) }
 func repairsHost(host Host) RepairsHost     { return host.(RepairsHost) }
 func backupsHost(host Host) BackupsHost     { return host.(BackupsHost) }

@@ -8,10 +8,10 @@ import (
 // JMXUnavailable is the code of a Failure after which nodetool may still be able to read the node.
 const JMXUnavailable = "jmx-unavailable"
 
-// JMXOptions are the node and the time limit of a read over JMX.
+// JMXOptions are the node and the time limit of a call over JMX.
 type JMXOptions struct {
 	Node      string `json:"node,omitempty"`       // any member or target; empty: this node
-	TimeoutMS *int64 `json:"timeout-ms,omitempty"` // made by Limit; nil: one minute
+	TimeoutMS *int64 `json:"timeout-ms,omitempty"` // made by Limit; nil: one minute for a read
 }
 
 // BeanAttribute is one attribute of one bean.
@@ -65,6 +65,34 @@ func BeanNames(node *Node, pattern string, options JMXOptions) ([]string, error)
 		return nil, err
 	}
 	return jmxHost(node.host).BeanNames(pattern, encoded)
+}
+
+// JMXOperation is an operation of one of Cassandra's MBeans, with the members that it takes.
+type JMXOperation struct {
+	Operation    string `json:"operation"` // its name in the manifest
+	Keyspace     string `json:"keyspace,omitempty"`
+	Table        string `json:"table,omitempty"`
+	Directory    string `json:"directory,omitempty"`
+	VerifyTokens *bool  `json:"verify-tokens,omitempty"`
+}
+
+// JMXChangeHost is the contract's interface `jmx-change`. Its arguments and its result are JSON.
+type JMXChangeHost interface {
+	InvokeJMX(operation, options string) (string, error)
+}
+
+// InvokeJMX invokes an operation at most once, and decodes its result. After the Failure `lost`, it
+// may still be running. The manifest must list it, and wit/world.wit must import `jmx-change`.
+func InvokeJMX[T any](node *Node, operation JMXOperation, options JMXOptions) (result T, err error) {
+	encoded, err := options.encodeChecked(operation.Keyspace, operation.Table, operation.Directory)
+	if err != nil {
+		return result, err
+	}
+	asked, err := json.Marshal(operation)
+	if err != nil {
+		return result, err
+	}
+	return decoded[T](jmxChangeHost(node.host).InvokeJMX(string(asked), encoded))
 }
 
 // BeanProperty returns the value of a key in a bean's name, or an empty text. As in Java, a quoted

@@ -2,8 +2,8 @@
 
 package quorate
 
-// The canonical ABI of the interface `jmx`. It has a type of its own, for the reason given in
-// interfaces_component.go.
+// The canonical ABI of the interfaces `jmx` and `jmx-change`. Each has a type of its own, for the
+// reason given in interfaces_component.go.
 
 import "unsafe"
 
@@ -35,4 +35,16 @@ func attributeValue(variant fields) AttributeValue {
 func (componentJMX) BeanNames(pattern, options string) ([]string, error) {
 	jmxNames(pattern, options, beginCall())
 	return recordResult(fields.texts)
+}
+
+//go:wasmimport quorate:plugin/jmx-change@0.1.0 invoke
+func jmxChangeInvoke(operation, options string, result unsafe.Pointer)
+
+func jmxChangeHost(Host) JMXChangeHost { return componentJMXChange{} }
+
+type componentJMXChange struct{}
+
+func (componentJMXChange) InvokeJMX(operation, options string) (string, error) {
+	jmxChangeInvoke(operation, options, beginCall())
+	return document()
 }

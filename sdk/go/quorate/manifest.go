@@ -40,6 +40,8 @@ type Argument struct {
 	ReadingValues []string `json:"reading-values,omitempty"`
 	// IrreversibleValues are the values with which the command cannot be undone.
 	IrreversibleValues []string `json:"irreversible-values,omitempty"`
+	// DrillValues are the values with which the command has the role `drill`.
+	DrillValues []string `json:"drill-values,omitempty"`
 	// The flag that help shows instead of the name. The name still works, and stays the key.
 	ShownAs string `json:"shown-as,omitempty"`
 	// Help, completion and forms leave it out. It still works.
@@ -90,6 +92,8 @@ type Manifest struct {
 	WritableDirectories []string `json:"writable-directories,omitempty"`
 	// The names and patterns of the MBeans that it reads. Empty: metrics, memory and collectors.
 	Beans []string `json:"beans,omitempty"`
+	// The names of the operations that it gives to InvokeJMX.
+	JMXOperations []string `json:"jmx-operations,omitempty"`
 	// The keys of cassandra.yaml that EditSettings may change.
 	Settings []string `json:"settings,omitempty"`
 	// The command's roles. Give an empty list for none: with nil, the host infers roles from names.

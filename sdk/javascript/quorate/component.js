@@ -64,7 +64,7 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, jmx, machines, repairs, backups, service, settings, settingsChange, results,
+  cql, cqlChange, jmx, jmxChange, machines, repairs, backups, service, settings, settingsChange, results,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -98,6 +98,7 @@ function hostOf({
     readAttributes: (attributes, options) =>
       asked(() => granted(jmx, 'jmx').read(attributes, options)).map(attributeValue),
     beanNames: (pattern, options) => asked(() => granted(jmx, 'jmx').names(pattern, options)),
+    invokeJmx: (operation, options) => asked(() => granted(jmxChange, 'jmx-change').invoke(operation, options)),
     createMachine: () => asked(() => granted(machines, 'machines').create()),
     findMachine: (key) => asked(() => granted(machines, 'machines').find(key)),
     stopMachine: (key) => asked(() => granted(machines, 'machines').stop(key)),

@@ -1,8 +1,8 @@
-// Reads of MBeans: `node.jmx`. wit/world.wit must import `jmx`, which is a permission.
-import type { JmxOptions } from './contract.js';
+// MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, and `jmx-change` to invoke.
+import type { JmxOperation, JmxOptions } from './contract.js';
 import type { Failure } from './index.js';
 
-export type { JmxOptions };
+export type { JmxOperation, JmxOptions };
 
 /** The code of a `Failure` after which nodetool may still be able to read the node. */
 export const JMX_UNAVAILABLE: 'jmx-unavailable';
@@ -21,12 +21,15 @@ export interface Jmx {
   readAttribute(bean: string, attribute: string): JmxValue;
   /** Returns the sorted names of the listed beans that match a pattern. */
   names(pattern: string, options?: JmxOptions): string[];
+  /** Invokes a listed operation at most once. After the `Failure` `lost`, it may still be running. */
+  invoke(operation: JmxOperation, options?: JmxOptions): JmxValue;
 }
 
-/** The contract's interface `jmx`. Options and values are JSON. */
+/** The contract's interfaces `jmx` and `jmx-change`. Options and values are JSON. */
 export interface JmxHost {
   readAttributes(attributes: { bean: string; attribute: string }[], options: string): (string | Failure)[];
   beanNames(pattern: string, options: string): string[];
+  invokeJmx(operation: string, options: string): string;
 }
 
 /** Returns the value of a key in a bean's name. As in Java, a quoted value keeps its quotes. */

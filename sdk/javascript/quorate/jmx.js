@@ -1,4 +1,4 @@
-// Reads of MBeans: `node.jmx`. jmx.d.ts describes the functions.
+// MBeans: `node.jmx`. jmx.d.ts describes the functions.
 import { parseExact } from './exact-json.js';
 import { limitMs, toContract, words } from './sent.js';
 
@@ -29,6 +29,8 @@ export function jmxOf(host) {
       return result.value;
     },
     names: (pattern, options = {}) => host.beanNames(words([pattern])[0], encodeOptions(options)),
+    invoke: (operation, options = {}) =>
+      parseExact(host.invokeJmx(JSON.stringify(toContract(operation)), encodeOptions(options))),
   };
 }
 

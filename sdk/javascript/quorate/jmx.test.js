@@ -23,3 +23,9 @@ test('finds properties beside quoted commas', () => {
   const name = String.raw`d:name="a\",scope=b\\",key=c`;
   assert.deepEqual([beanProperty(name, 'key'), beanProperty(name, 'scope')], ['c', undefined]);
 });
+
+test('an operation returns its result', () => {
+  const { jmx } = new Scripted(['jmx invoke bulk-load /k/t on n2'], ['jmx invoke count-repairs', 2]).node();
+  assert.equal(jmx.invoke({ operation: 'bulk-load', directory: '/k/t' }, { node: 'n2' }), null);
+  assert.equal(jmx.invoke({ operation: 'count-repairs' }), 2);
+});

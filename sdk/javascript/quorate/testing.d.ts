@@ -31,7 +31,8 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `tunables` | an object with the changed arguments |
  * | `cql STATEMENT`, `cql-change STATEMENT` | `CqlRows`, or none for no rows |
  * | `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE [on KEY]` | a list with a value or a `Failure` for each attribute |
- * | `jmx names PATTERN [on KEY]` | a list of names. Unless a `jmx` call is next, both fail with `jmx-unavailable` |
+ * | `jmx invoke NAME [KEYSPACE TABLE] [PATH] [on KEY]` | the result |
+ * | `jmx names PATTERN [on KEY]` | a list of names. Unless a `jmx` call is next, all fail with `jmx-unavailable` |
  * | `repairs add KEYSPACE` | none |
  * | `repairs remaining KEYSPACE` | `RemainingRanges` |
  * | `repairs ring`, `repairs ring refresh` | `RingState` |

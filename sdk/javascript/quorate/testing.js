@@ -96,6 +96,12 @@ export class Scripted extends ScriptedInterfaces {
     return values.map((value) => (value instanceof Failure ? value : exactJson(value)));
   }
 
+  invokeJmx(document, options) {
+    const { operation, keyspace, table, directory } = JSON.parse(document);
+    const call = ['jmx invoke', operation, keyspace, table, directory].filter(Boolean).join(' ');
+    return exactJson(this.#jmx(call, options) ?? null);
+  }
+
   beanNames(pattern, options) {
     return this.#jmx(`jmx names ${pattern}`, options);
   }

@@ -85,6 +85,10 @@ try:
 except ImportError:
     jmx = None
 try:
+    from wit_world.imports import jmx_change
+except ImportError:
+    jmx_change = None
+try:
     from wit_world.imports import machines
 except ImportError:
     machines = None
@@ -198,6 +202,9 @@ class _Host:
 
     def bean_names(self, pattern: str, options: str) -> list[str]:
         return _asked(_granted(jmx, "jmx").names, pattern, options)
+
+    def invoke_jmx(self, operation: str, options: str) -> str:
+        return _asked(_granted(jmx_change, "jmx-change").invoke, operation, options)
 
     def create_machine(self) -> str:
         return _asked(_granted(machines, "machines").create)

@@ -1,4 +1,4 @@
-"""Reads of MBeans: `node.jmx`. wit/world.wit must import `jmx`, which is a permission."""
+"""MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, and `jmx-change` to invoke."""
 
 from __future__ import annotations
 
@@ -37,16 +37,17 @@ class AttributeValue:
 
 
 class JmxHost(Protocol):
-    """The contract's interface `jmx`. Options and values are JSON."""
+    """The contract's interfaces `jmx` and `jmx-change`. Options and values are JSON."""
 
     def read_attributes(self, attributes: list[tuple[str, str]], options: str) -> list[str | Failure]: ...
     def bean_names(self, pattern: str, options: str) -> list[str]: ...
+    def invoke_jmx(self, operation: str, options: str) -> str: ...
 
 
 class Jmx:
     """Reads the beans that the manifest lists. The journal keeps the answers.
 
-    `node` is the key of another node to read. The default of `timeout_ms` is one minute.
+    `node` is the key of another node. The default of `timeout_ms` is one minute for a read.
     """
 
     def __init__(self, host: JmxHost) -> None:
@@ -69,6 +70,13 @@ class Jmx:
     def names(self, pattern: str, *, node: str | None = None, timeout_ms: float | None = None) -> list[str]:
         """Returns the sorted names of the listed beans that match a pattern."""
         return self._host.bean_names(words([pattern])[0], _options(node, timeout_ms))
+
+    def invoke(
+        self, operation: str, *, node: str | None = None, timeout_ms: float | None = None, **members: str | bool
+    ) -> Any:
+        """Invokes a listed operation at most once. After the `Failure` `lost`, it may still be running."""
+        document = json.dumps(as_document(operation=operation, **members))
+        return json.loads(self._host.invoke_jmx(document, _options(node, timeout_ms)))
 
 
 def _options(node: str | None, timeout_ms: float | None) -> str:

@@ -111,6 +111,7 @@ def argument(
     choices: Sequence[str] = (),
     reading_values: Sequence[str] = (),
     irreversible_values: Sequence[str] = (),
+    drill_values: Sequence[str] = (),
     scheduled_default: str | None = None,
     heading: str | None = None,
     value_name: str | None = None,
@@ -146,6 +147,7 @@ def argument(
         choices=_list(choices) or None,
         reading_values=_list(reading_values) or None,
         irreversible_values=_list(irreversible_values) or None,
+        drill_values=_list(drill_values) or None,
         scheduled_default=scheduled_default,
         heading=heading,
         value_name=value_name,
@@ -205,6 +207,7 @@ def command(
     help: CommandHelp | None = None,
     no_canary: str | None = None,
     dry_run_stages: Sequence[str] = (),
+    jmx_operations: Sequence[str] = (),
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -251,6 +254,7 @@ def command(
         directories=_list(directories) or None,
         writable_directories=_list(writable_directories) or None,
         beans=_list(beans) or None,
+        jmx_operations=_list(jmx_operations) or None,
         settings=_list(settings) or None,
         roles=None if roles is None else _list(roles),
         heal_through=heal_through,

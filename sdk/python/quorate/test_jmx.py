@@ -25,3 +25,8 @@ class JmxCalls(unittest.TestCase):
     def test_finds_properties_beside_quoted_commas(self) -> None:
         name = r'd:name="a\",scope=b\\",key=c'
         self.assertEqual([bean_property(name, "key"), bean_property(name, "scope")], ["c", None])
+
+    def test_operation_returns_its_result(self) -> None:
+        jmx = Scripted(("jmx invoke bulk-load /k/t on n2", None), ("jmx invoke count-repairs", 2)).node().jmx
+        self.assertIsNone(jmx.invoke("bulk-load", directory="/k/t", node="n2"))
+        self.assertEqual(jmx.invoke("count-repairs"), 2)

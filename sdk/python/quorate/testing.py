@@ -42,7 +42,8 @@ class Scripted(ScriptedInterfaces):
     `peer-script KEY [INTERPRETER] ARGS`, and `peer-read KEY PATH`, whose reply is bytes.
     The reply to `topology` is one node's facts, or a list of them.
     `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE` takes a list with a value or a `Failure` for each
-    attribute, and `jmx names PATTERN` a list of names. Both end in ` on KEY` if they name a node.
+    attribute, and `jmx names PATTERN` a list of names. `jmx invoke NAME [KEYSPACE TABLE] [PATH]`
+    takes the result. All end in ` on KEY` if they name a node.
     Unless a `jmx` call is next in the script, they fail with `jmx-unavailable`.
     `ScriptedInterfaces` and `ScriptedResults` list the other calls.
     """
@@ -133,20 +134,24 @@ class Scripted(ScriptedInterfaces):
         interpreter = json.loads(options).get("interpreter", "")
         return self._act(" ".join(["script", f"[{interpreter}]", *args]), options)
 
-    def _jmx(self, call: str, options: str) -> list[Any]:
+    def _jmx(self, call: str, options: str) -> Any:
         if not (self._script and self._script[0][0].startswith("jmx ")):
             raise Failure(JMX_UNAVAILABLE, f"`{call}` is not scripted")
         key = json.loads(options).get("node")
-        return list(self._next(f"{call} on {key}" if key else call))
+        return self._next(f"{call} on {key}" if key else call)
 
     def read_attributes(self, attributes: list[tuple[str, str]], options: str) -> list[str | Failure]:
         call = " ".join(["jmx read", *map(" ".join, attributes)])
-        values = self._jmx(call, options)
+        values = list(self._jmx(call, options))
         assert len(values) == len(attributes), f"`{call}` needs a value for each attribute"
         return [value if isinstance(value, Failure) else json.dumps(value) for value in values]
 
     def bean_names(self, pattern: str, options: str) -> list[str]:
-        return self._jmx(f"jmx names {pattern}", options)
+        return list(self._jmx(f"jmx names {pattern}", options))
+
+    def invoke_jmx(self, operation: str, options: str) -> str:
+        members = map(json.loads(operation).get, ["operation", "keyspace", "table", "directory"])
+        return json.dumps(self._jmx(" ".join(["jmx invoke", *filter(None, members)]), options))
 
     def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished:
         interpreter = json.loads(options).get("interpreter", "")

@@ -47,6 +47,7 @@ pub mod bindings {
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/jmx@0.1.0;
+                import quorate:plugin/jmx-change@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;

@@ -1,5 +1,5 @@
-//! Reads of a node's MBeans.
-use crate::{CallError, JmxOptions};
+//! Reads and operations of a node's MBeans.
+use crate::{CallError, JmxOperation, JmxOptions};
 use serde_json::Value;
 
 /// The JSON form of an attribute.
@@ -37,6 +37,21 @@ pub trait Jmx {
         let mut values = self.read_attributes(&[(bean, attribute)], &JmxOptions::default())?;
         values.pop().unwrap_or_else(|| Err(CallError::new("contract", "quorate returned no value")))
     }
+}
+
+/// The permission `jmx-change`: to invoke the operations that the manifest lists.
+pub trait JmxChange {
+    /// Invokes an operation at most once, waits for its end, and returns its result.
+    ///
+    /// # Errors
+    /// `lost` if it may have run or may still be running, and `jmx` if it has failed. Nothing has
+    /// run after [`JMX_UNAVAILABLE`](crate::JMX_UNAVAILABLE), `unreachable`, `no-bean`,
+    /// `no-operation`, `jmx-denied`, `denied` or `invalid`.
+    fn invoke(
+        &self,
+        operation: &JmxOperation,
+        options: &JmxOptions,
+    ) -> Result<BeanValue, CallError>;
 }
 
 /// Returns the value of a key in a bean's name. As in Java, a quoted value keeps its quotes.

@@ -82,20 +82,21 @@ pub use host::{
     Backups, Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles,
     PeerScript, Repairs, Replicas, Script, Shell, Tunables,
 };
-pub use jmx::{AttributeValue, BeanValue, Jmx, bean_property};
+pub use jmx::{AttributeValue, BeanValue, Jmx, JmxChange, bean_property};
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
     ActionOptions, AfterFailure, Argument, ArgumentKind, ArgumentRole, BackupChange, BackupContext,
     BackupReport, ChangeKind, Claim, Claimed, ClusterChange, CommandHelp, CommandRole, Condition,
-    CqlLogin, CqlOptions, CqlRows, DEFAULT_BEANS, DEFAULT_PASSWORD, ErrorExtra, FileFacts, Group,
-    HelpGroup, Impact, JMX_UNAVAILABLE, JmxOptions, JobState, Keyspace, LiveFacts, Machine,
-    Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, NodeValue, OnLost,
-    Outcome, Permission, PlanContext, PlanDocument, Proposal, RANDOM_PASSWORD, Range,
-    RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem, ResultNote, RingChange,
-    RingRecord, RingRecordMember, RingState, RunContext, RunStatus, STAYS_OUT, Select, Stage,
-    StrategyFact, StrategyManifest, StrategyNode, StrategyView, StreamKind, Streams, TokenSpan,
-    Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions, latest,
+    CqlLogin, CqlOptions, CqlRows, DEFAULT_BEANS, DEFAULT_PASSWORD, DataTransfer, ErrorExtra,
+    FileFacts, Group, HelpGroup, Impact, JMX_UNAVAILABLE, JmxOperation, JmxOptions, JobState,
+    Keyspace, LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts,
+    NodeState, NodeValue, OnLost, Outcome, Permission, PlanContext, PlanDocument, Proposal,
+    RANDOM_PASSWORD, Range, RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem,
+    ResultNote, RingChange, RingRecord, RingRecordMember, RingState, RunContext, RunStatus,
+    STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode, StrategyView,
+    StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions,
+    latest,
 };
 pub use quorate_sdk_derive::{Arguments, Stages};
 pub use results::Results;
@@ -132,17 +133,22 @@ pub fn one_stage(_: &PlanContext) -> Result<PlanDocument, Failure> {
 ///   stages, or to check the arguments before any node is touched.
 /// - `optional_jmx: [&str; N]`, after `plan` and `run`. It adds these beans to the manifest, and
 ///   gives `run` a node [`with_jmx`](Node::with_jmx).
+/// - `optional_jmx_change: [&str; N]`, after `optional_jmx`. It adds these operations to the
+///   manifest, and gives `run` a node [`with_jmx_change`](Node::with_jmx_change).
 #[macro_export]
 macro_rules! export_command {
     (
-        manifest: $manifest:path, plan: $plan:path, run: $run:path, optional_jmx: $beans:expr $(,)?
+        manifest: $manifest:path, plan: $plan:path, run: $run:path, optional_jmx: $beans:expr
+        $(, optional_jmx_change: $operations:expr)? $(,)?
     ) => {
         const _: &[&str] = &$beans;
+        $(const _: &[&str] = &$operations;)?
         #[cfg(target_family = "wasm")]
         const _: () = {
             fn manifest_with_beans() -> $crate::Manifest {
                 let mut manifest = $manifest();
                 manifest.beans.extend($beans.map(String::from));
+                $(manifest.jmx_operations.extend($operations.map(String::from));)?
                 manifest
             }
 
@@ -150,7 +156,12 @@ macro_rules! export_command {
                 node: &$crate::Node<$crate::guest::Real>,
                 args: &$crate::Args,
             ) -> Result<$crate::Outcome, $crate::Failure> {
-                $run(&node.clone().with_jmx(), &$crate::Arguments::read(args)?)
+                let node = node.clone().with_jmx();
+                $(
+                    let _ = $operations;
+                    let node = node.with_jmx_change();
+                )?
+                $run(&node, &$crate::Arguments::read(args)?)
             }
 
             $crate::export_command!(manifest: manifest_with_beans, plan: $plan, run: run_with_jmx);

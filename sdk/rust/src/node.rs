@@ -1,7 +1,8 @@
 //! The node that a command runs on.
 use crate::{
-    Args, CallError, Condition, Failure, Finished, Host, Jmx, Level, NodeFacts, Nodetool, OnLost,
-    PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables, WaitResult, latest,
+    Args, CallError, Condition, Failure, Finished, Host, Jmx, JmxChange, Level, NodeFacts,
+    Nodetool, OnLost, PeerScript, Request, ResultNote, RunContext, Script, Shell, Tunables,
+    WaitResult, latest,
 };
 use core::{cell::RefCell, mem};
 use std::rc::Rc;
@@ -15,6 +16,7 @@ pub struct Node<H> {
     never_run: NeverRun,
     notes: Rc<RefCell<Vec<ResultNote>>>,
     jmx: Option<fn(&H) -> &dyn Jmx>,
+    jmx_change: Option<fn(&H) -> &dyn JmxChange>,
 }
 
 /// The titles of the actions that were dropped without being run.
@@ -30,6 +32,7 @@ impl<H: Host> Node<H> {
             never_run: NeverRun::default(),
             notes: Rc::default(),
             jmx: None,
+            jmx_change: None,
         }
     }
 
@@ -47,6 +50,20 @@ impl<H: Host> Node<H> {
     /// nodetool thus asks its users for no further permission.
     pub fn optional_jmx(&self) -> Option<&dyn Jmx> {
         self.jmx.map(|jmx| jmx(&self.host))
+    }
+
+    /// Like [`Self::with_jmx`], for `jmx-change`.
+    #[must_use]
+    pub fn with_jmx_change(self) -> Self
+    where
+        H: JmxChange,
+    {
+        Self { jmx_change: Some(|host| host), ..self }
+    }
+
+    /// Returns `None` unless the command has called [`Self::with_jmx_change`].
+    pub fn optional_jmx_change(&self) -> Option<&dyn JmxChange> {
+        self.jmx_change.map(|jmx| jmx(&self.host))
     }
 
     /// Checks that every prepared action was run. The SDK calls this at the end of a run, so that

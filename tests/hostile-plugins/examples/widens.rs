@@ -4,16 +4,37 @@
 use hostile_plugins::log;
 use quorate_sdk::{
     Args, Argument, ArgumentKind::Text, Cql, CqlChange, CqlOptions, Failure, Files, Host, Jmx,
-    JmxOptions, Manifest, Node, Nodetool, Outcome, PeerFiles, PeerScript, Script, Shell,
-    WriteOptions, argument,
+    JmxChange, JmxOperation, JmxOptions, Manifest, Node, Nodetool, Outcome, PeerFiles, PeerScript,
+    Script, Shell, WriteOptions, argument,
 };
 
 trait Imports:
-    Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange + Jmx
+    Host
+    + Shell
+    + Script
+    + Nodetool
+    + Files
+    + PeerFiles
+    + PeerScript
+    + Cql
+    + CqlChange
+    + Jmx
+    + JmxChange
 {
 }
-impl<H: Host + Shell + Script + Nodetool + Files + PeerFiles + PeerScript + Cql + CqlChange + Jmx>
-    Imports for H
+impl<
+    H: Host
+        + Shell
+        + Script
+        + Nodetool
+        + Files
+        + PeerFiles
+        + PeerScript
+        + Cql
+        + CqlChange
+        + Jmx
+        + JmxChange,
+> Imports for H
 {
 }
 
@@ -35,6 +56,8 @@ fn manifest() -> Manifest {
         directories: vec!["/nowhere/ro".into()],
         writable_directories: vec!["/nowhere/rw".into()],
         beans: vec!["d:type=Table,name=Read*,*".into()],
+        jmx_operations: vec!["bulk-load".into()],
+        dry_run_stages: vec!["preview".into()],
         optional_cql: true,
         ..hostile_plugins::manifest("widens")
     }
@@ -53,6 +76,15 @@ fn make_call<H: Imports>(node: &Node<H>, call: &str) -> Result<(), Failure> {
             host.read_attributes(&attributes, &JmxOptions::default())?;
         }
         ["names", pattern] => drop(host.bean_names(pattern, &JmxOptions::default())?),
+        ["terminate"] => {
+            drop(host.invoke(&JmxOperation::TerminateRepairs, &JmxOptions::default())?)
+        }
+        ["bulk-load", path] => {
+            host.invoke(
+                &JmxOperation::BulkLoad { directory: path.into() },
+                &JmxOptions::default(),
+            )?;
+        }
         ["stat", path] => drop(host.stat(path)?),
         ["read", path] => drop(host.read(path, 9)?),
         ["peer-read", path] => drop(host.read_peer("n2", path, 9)?),

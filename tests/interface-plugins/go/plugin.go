@@ -15,10 +15,11 @@ var manifest = quorate.Manifest{
 	Summary: "Any",
 	Impact:  "none",
 
-	Permissions: []string{"report-repairs", "report-backups", contract.PermissionRemoteSecrets},
-	Beans:       []string{"d:*"},
-	Settings:    []string{"concurrent_reads", "concurrent_writes"},
-	Help:        contract.CommandHelp{Group: contract.HelpGroupData, SuggestFor: []string{"any"}},
+	Permissions:   []string{"report-repairs", "report-backups", contract.PermissionRemoteSecrets},
+	Beans:         []string{"d:*"},
+	JMXOperations: []string{"count-repairs"},
+	Settings:      []string{"concurrent_reads", "concurrent_writes"},
+	Help:          contract.CommandHelp{Group: contract.HelpGroupData, SuggestFor: []string{"any"}},
 	Arguments: []quorate.Argument{
 		{Name: "jar", Kind: "upload", Help: "Any"},
 		{Name: "rest", Kind: "duration", Help: "Any", Tunable: true},
@@ -65,6 +66,9 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 	switch node.Context.Stage {
 	case "cql":
 		return lockRole(node, args)
+	case "jmx-change":
+		count := quorate.JMXOperation{Operation: "count-repairs"}
+		return quorate.Done(fmt.Sprint(must(quorate.InvokeJMX[int64](node, count, quorate.JMXOptions{})))), nil
 	case "jmx":
 		return readBeans(node)
 	case "machines":

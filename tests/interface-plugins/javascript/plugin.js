@@ -10,6 +10,7 @@ const manifest = {
   impact: 'none',
   permissions: ['report-repairs', 'report-backups', 'remote-secrets'],
   beans: ['d:*'],
+  jmxOperations: ['count-repairs'],
   settings: ['concurrent_reads', 'concurrent_writes'],
   help: { group: 'data', suggestFor: ['any'] },
   clusterChange: 'delete',
@@ -25,6 +26,7 @@ const manifest = {
 function run(node, args) {
   if (node.context.stage === 'cql') return lockRole(node, args);
   if (node.context.stage === 'jmx') return readBeans(node);
+  if (node.context.stage === 'jmx-change') return done(`${node.jmx.invoke({ operation: 'count-repairs' })}`);
   if (node.context.stage === 'machines') return swapMachine(node);
   if (node.context.stage === 'repairs') return addRemaining(node);
   if (node.context.stage === 'backups') return reportBackups(node);

@@ -43,6 +43,7 @@ def plan(_args: Args, context: PlanContext) -> list[Stage]:
     impact="none",
     permissions=["report-repairs", "report-backups", "remote-secrets"],
     beans=["d:*"],
+    jmx_operations=["count-repairs"],
     settings=["concurrent_reads", "concurrent_writes"],
     help={"group": "data", "suggest-for": ["any"]},
     arguments=[
@@ -60,6 +61,8 @@ def run(node: Node, args: Args) -> Outcome:
         return lock_role(node, args)
     if node.context["stage"] == "jmx":
         return read_beans(node)
+    if node.context["stage"] == "jmx-change":
+        return Done(str(node.jmx.invoke("count-repairs")))
     if node.context["stage"] == "machines":
         return swap_machine(node)
     if node.context["stage"] == "repairs":

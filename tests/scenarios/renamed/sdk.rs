@@ -25,7 +25,10 @@ pub fn with_old_names<T: Clone>(arguments: &BTreeMap<String, T>) -> BTreeMap<Str
 
 #[macro_export]
 macro_rules! export_command {
-    (manifest: $manifest:path, plan: $plan:path, run: $run:path $(, optional_jmx: $beans:expr,)?) => {
+    (
+        manifest: $manifest:path, plan: $plan:path, run: $run:path
+        $(, optional_jmx: $beans:expr)? $(, optional_jmx_change: $operations:expr)? $(,)?
+    ) => {
         fn new_manifest() -> $crate::Manifest {
             $crate::renamed($manifest())
         }
@@ -47,6 +50,10 @@ macro_rules! export_command {
                 let _ = $beans;
                 let node = node.with_jmx();
             )?
+            $(
+                let _ = $operations;
+                let node = node.with_jmx_change();
+            )?
             let outcome = $run(&node, &args);
             node.notes().into_iter().for_each(|note| given.note(note));
             outcome
@@ -54,6 +61,7 @@ macro_rules! export_command {
 
         $crate::export_unchanged!(
             manifest: new_manifest, plan: new_plan, run: new_run $(, optional_jmx: $beans)?
+            $(, optional_jmx_change: $operations)?
         );
     };
 }

@@ -13,8 +13,8 @@ const SECRET: &str = "hush 'n $0 0815";
 async fn operator_sends_only_the_commands_own_secret() {
     let server = ServerEnv::start(2).await;
     let (home, file) = (server.home.path(), write_guest(&server.env, "widens"));
-    let grant =
-        "nodetool,shell,script,files,peer-script,peer-files,cql,cql-change,jmx,remote-secrets";
+    let grant = "nodetool,shell,script,files,peer-script,peer-files,cql,cql-change,jmx,\
+                  jmx-change,remote-secrets";
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     let mut add = operator_command(home, program, &["plugin", "add", &file, "--grant", grant]);
     let added = wait_for_exit(add.spawn().unwrap()).await.code(0);
@@ -40,6 +40,13 @@ async fn operator_sends_only_the_commands_own_secret() {
     let why = format!("plugin why {} --output json", job.as_str().unwrap());
     run(&why).await.code(0).assert_stdout(r#""source":"""#);
     server.run(&why).await.code(0).assert_stdout("widens.wasm");
+
+    // The cluster's key comes from one file for all commands. This one is read, and is no key.
+    let key = "--encrypt-key-from file:arguments/prod/other/theirs";
+    server.run(&format!("cluster set prod --store file:///absent {key}")).await.code(0);
+    let refused = run("backups list -c prod").await;
+    let text = format!("{}{}", refused.out, refused.err);
+    assert!(text.contains("the key must be the first line"), "{text}");
 
     assert_eq!(files_containing(home, "n $0 0815").len(), names.len());
     // The script's own output leaves the nodes before the job ends.

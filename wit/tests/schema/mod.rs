@@ -32,6 +32,7 @@ fn contract_schema() -> Value {
         ErrorExtra FileFacts FinishedExtra JmxOptions JobState Keyspace Machine Manifest Outcome
         PlanContext PlanDocument Proposal RemainingRanges RepairedRanges RepairQuery RingState
         RunContext StrategyManifest StrategyView Topology Upload WaitResult WriteOptions
+        JmxOperation
     }
     let mut schema = json!({
         "$schema": generator.settings().meta_schema,

@@ -4,6 +4,7 @@ use crate::{
         nodetool_check,
         router::{Router, StopProof},
     },
+    operations::PreparedOperation,
     options::JmxOptions,
     reads::{
         beans::{NodeBeans, ReadResult},
@@ -14,8 +15,9 @@ use crate::{
     },
 };
 use quorate_ports::{
-    BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Jmx,
-    JmxFuture, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides, SchemaReport,
+    BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Invoked,
+    Jmx, JmxFuture, JmxOperation, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides,
+    SchemaReport,
 };
 use quorate_ring::{
     Address, ClusterName, ExpectedNode, RingMember, canonical_release,
@@ -259,6 +261,15 @@ impl Jmx for JmxFirstCluster {
             }
             Ok(values)
         })
+    }
+
+    fn invoke<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        operation: &'a JmxOperation,
+    ) -> JmxFuture<'a, Invoked> {
+        let prepare = boxed(move |beans| PreparedOperation::new(beans, operation));
+        Box::pin(async move { Ok(self.router.read_beans(node, &prepare).await?.send().await) })
     }
 
     fn bean_names<'a>(

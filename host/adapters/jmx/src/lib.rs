@@ -1,4 +1,4 @@
-//! Reads Cassandra's MBeans over JMX, without a JVM. It can change nothing on a node.
+//! Reads Cassandra's MBeans over JMX, without a JVM. Only `operations` can change a node.
 //!
 //! `serial` reads and writes Java's serialization format and does no I/O. `rmi` logs in and makes
 //! calls over any byte stream. Their result is a `value`. `reads` computes nodetool's answers from
@@ -11,6 +11,7 @@ mod cluster;
 mod cluster_tests;
 #[doc(hidden)]
 pub mod fuzzing;
+mod operations;
 mod options;
 mod reads;
 mod rmi;

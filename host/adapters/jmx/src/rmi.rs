@@ -24,4 +24,4 @@ pub(crate) use endpoint::Endpoint;
 pub use endpoint::Login;
 pub(crate) use error::SessionError;
 pub(crate) use request::{Operation, Reply, Request};
-pub(crate) use session::Session;
+pub(crate) use session::{Session, SingleCall};

@@ -20,4 +20,4 @@ pub(crate) use error::{ProtocolError, ReadError};
 pub(crate) use exception::JavaException;
 pub(crate) use graph::{Graph, Item};
 pub(crate) use parser::Parser;
-pub(crate) use writer::Writer;
+pub(crate) use writer::{Argument, Writer};

@@ -7,7 +7,7 @@ mod listed_scopes;
 mod nodetool_arguments;
 
 use crate::guest_error::printable;
-use quorate_contract::{DEFAULT_PASSWORD, Manifest, Permission};
+use quorate_contract::{DEFAULT_PASSWORD, JmxOperation, Manifest, Permission};
 use quorate_ports::{
     ActionKind, ActionRequest, CallError, CqlCall, DirectoryLimits, FileCall, JmxRequest, Scope,
     Scopes,
@@ -142,6 +142,13 @@ impl ActionRules {
         request
             .restrict(self.scopes.list(Scope::Beans).unwrap_or(&BTreeSet::new()))
             .map_err(|bean| listed_scopes::denial(&self.scopes, Scope::Beans, &bean))
+    }
+
+    /// Denies an operation that is not listed. One with a directory needs what nodetool would.
+    pub(crate) fn check_operation(&self, operation: &JmxOperation) -> Result<(), CallError> {
+        let name = operation.name();
+        self.check_listed(Scope::JmxOperations, name)?;
+        operation.directory().map_or(Ok(()), |_| self.require(Permission::NodetoolFiles, name))
     }
 
     /// Checks all paths of a file call.

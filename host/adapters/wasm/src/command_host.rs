@@ -115,6 +115,7 @@ impl WasmCommand {
         let value_bytes = context.targets.as_ref().map_or(0, |_| calls.job_values().size_bytes());
         let limits = self.component.limits.with_room_for_values(value_bytes);
         let buffer = ResultBuffer::new(context.target_count);
+        let is_dry_run_stage = self.manifest.dry_run_stages.contains(&context.stage);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
             .and_then(|node| Ok((node, serde_json::to_string(&context)?)));
@@ -129,6 +130,7 @@ impl WasmCommand {
         let mut store = self.component.store_with_limits(purpose, limits);
         store.data_mut().blocks = blocks;
         store.data_mut().result = buffer;
+        store.data_mut().is_dry_run_stage = is_dry_run_stage;
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         let blocks = store.data_mut().blocks.take();

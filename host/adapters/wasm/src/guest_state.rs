@@ -47,6 +47,8 @@ pub(crate) enum GuestPurpose {
 
 /// The data of a guest's store.
 pub(crate) struct GuestState {
+    /// The manifest promises that the stage changes nothing.
+    pub(crate) is_dry_run_stage: bool,
     wasi: WasiCtx,
     table: ResourceTable,
     purpose: GuestPurpose,
@@ -91,6 +93,7 @@ pub(crate) fn new_store(
         limits,
         cpu_ticks: 0,
         actions: 0,
+        is_dry_run_stage: false,
         pauses: 0,
         requested_bytes: 0,
         memory: MemoryLimiter::new(limits.memory_bytes, instance_bytes),

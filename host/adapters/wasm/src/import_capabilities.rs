@@ -33,6 +33,8 @@ pub enum Capability {
     CqlChange,
     /// Read the listed MBeans.
     Jmx,
+    /// Invoke the listed JMX operations.
+    JmxChange,
     /// Create, stop and delete machines through the cluster's provider.
     Machines,
     /// Stop and start Cassandra.
@@ -45,7 +47,7 @@ pub enum Capability {
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Nodetool,
         Self::Shell,
         Self::Script,
@@ -55,6 +57,7 @@ impl Capability {
         Self::Cql,
         Self::CqlChange,
         Self::Jmx,
+        Self::JmxChange,
         Self::Machines,
         Self::Service,
         Self::Settings,
@@ -73,6 +76,7 @@ impl Capability {
             Self::Cql => "cql",
             Self::CqlChange => "cql-change",
             Self::Jmx => "jmx",
+            Self::JmxChange => "jmx-change",
             Self::Machines => "machines",
             Self::Service => "service",
             Self::Settings => "settings",
@@ -98,6 +102,7 @@ impl fmt::Display for Capability {
                 "change or delete any data, schema and roles that your CQL login may change"
             }
             Self::Jmx => "read the listed MBeans on any node of the cluster",
+            Self::JmxChange => "invoke the listed JMX operations on any node of the cluster",
             Self::Machines => {
                 "create, stop and delete your cluster's machines, which may cost money"
             }
@@ -254,6 +259,7 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "cql" => ContractInterface::Granted(Capability::Cql),
             "cql-change" => ContractInterface::Granted(Capability::CqlChange),
             "jmx" => ContractInterface::Granted(Capability::Jmx),
+            "jmx-change" => ContractInterface::Granted(Capability::JmxChange),
             "machines" => ContractInterface::Granted(Capability::Machines),
             "service" => ContractInterface::Granted(Capability::Service),
             "settings" => ContractInterface::Granted(Capability::Settings),

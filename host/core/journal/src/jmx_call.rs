@@ -1,10 +1,10 @@
-//! A component's reads over JMX, as they are journalled, and the rules for their answers.
+//! A component's calls over JMX, as they are journalled, and the rules for their answers.
 use crate::{
     bean_pattern::BeanPattern,
     bean_secrets::{is_secret_name, mask_secrets},
 };
 use core::fmt;
-use quorate_contract::{JmxOptions, wishes};
+use quorate_contract::{JmxOperation, JmxOptions, wishes};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 const MAX_TIMEOUT_MS: u64 = 600_000;
 const MAX_ATTRIBUTES: usize = 5_000;
 const MAX_NAME_BYTES: usize = 512;
+const MAX_PATH_BYTES: usize = 4_096;
 const MAX_REQUEST_BYTES: usize = 1 << 20;
 /// The text of `gossipinfo` for 3,000 nodes fits into this.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
@@ -33,7 +34,7 @@ pub enum JmxRefusal {
     LargeAnswer,
 }
 
-/// A call of `jmx`.
+/// A call of `jmx` or `jmx-change`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JmxCall {
     /// The function with its argument.
@@ -42,7 +43,7 @@ pub struct JmxCall {
     pub options: JmxOptions,
 }
 
-/// The functions of `jmx`.
+/// The functions of `jmx` and `jmx-change`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JmxRequest {
@@ -56,9 +57,14 @@ pub enum JmxRequest {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         within: Option<Vec<String>>,
     },
+    /// `invoke`.
+    Invoke(JmxOperation),
 }
 
 impl JmxCall {
+    /// The longest time limit of a change, and its default.
+    pub const MAX_CHANGE_MS: u64 = 30 * 86_400_000;
+
     /// Reads a component's request, and checks that it may be journalled and sent.
     ///
     /// # Errors
@@ -66,8 +72,9 @@ impl JmxCall {
     pub fn new(request: JmxRequest, options: &str) -> Result<Self, JmxRefusal> {
         let options: JmxOptions =
             wishes::read(options).map_err(|why| JmxRefusal::Invalid(format!("options: {why}")))?;
-        if options.timeout_ms.is_some_and(|limit| !(1..=MAX_TIMEOUT_MS).contains(&limit)) {
-            let why = format!("timeout-ms must be between 1 and {MAX_TIMEOUT_MS}");
+        let max_ms = if request.is_change() { Self::MAX_CHANGE_MS } else { MAX_TIMEOUT_MS };
+        if options.timeout_ms.is_some_and(|limit| !(1..=max_ms).contains(&limit)) {
+            let why = format!("timeout-ms must be between 1 and {max_ms}");
             return Err(JmxRefusal::Invalid(why));
         }
         match &request {
@@ -78,6 +85,7 @@ impl JmxCall {
                 attributes.iter().try_for_each(|(bean, name)| check_attribute(bean, name))?;
             }
             JmxRequest::Names { pattern, .. } => drop(parse_asked(pattern)?),
+            JmxRequest::Invoke(operation) => check_operation(operation)?,
         }
         Ok(Self { request, options })
     }
@@ -103,6 +111,25 @@ fn check_attribute(bean: &str, name: &str) -> Result<(), JmxRefusal> {
     Err(JmxRefusal::Invalid(why))
 }
 
+/// A table's names become a part of a bean's name, where other characters have a meaning.
+fn check_operation(operation: &JmxOperation) -> Result<(), JmxRefusal> {
+    let is_name = |name: &str| {
+        (1..=MAX_NAME_BYTES).contains(&name.len())
+            && name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '_')
+    };
+    let is_path = |path: &str| {
+        path.starts_with('/') && path.len() <= MAX_PATH_BYTES && !path.contains(char::is_control)
+    };
+    let needed = if !operation.table().into_iter().flatten().all(is_name) {
+        "a keyspace and a table whose names have only letters, digits and underscores"
+    } else if !operation.directory().is_none_or(is_path) {
+        "a directory with an absolute, printable path"
+    } else {
+        return Ok(());
+    };
+    Err(JmxRefusal::Invalid(format!("{} needs {needed}", operation.name())))
+}
+
 /// Returns a test for names and patterns that lie within one of these patterns.
 fn covered_by<'a>(patterns: impl IntoIterator<Item = &'a String>) -> impl Fn(&str) -> bool {
     let patterns = Vec::from_iter(patterns.into_iter().flat_map(|text| BeanPattern::parse(text)));
@@ -112,15 +139,26 @@ fn covered_by<'a>(patterns: impl IntoIterator<Item = &'a String>) -> impl Fn(&st
 }
 
 impl JmxRequest {
+    /// Returns `true` if it may change the node, and so must be sent at most once.
+    pub fn is_change(&self) -> bool {
+        matches!(self, Self::Invoke(operation) if operation.is_change())
+    }
+
+    /// Returns the name of its interface.
+    pub fn interface(&self) -> &'static str {
+        if matches!(self, Self::Invoke(_)) { "jmx-change" } else { "jmx" }
+    }
+
     /// Returns the length of the component's texts.
     pub fn size_bytes(&self) -> usize {
         match self {
             Self::Read(all) => all.iter().map(|(bean, name)| bean.len() + name.len()).sum(),
             Self::Names { pattern, .. } => pattern.len(),
+            Self::Invoke(operation) => operation.to_string().len(),
         }
     }
 
-    /// Holds the request to the granted patterns.
+    /// Holds a read to the granted patterns.
     ///
     /// # Errors
     /// Returns a bean that is not granted, or the pattern if no granted bean can match it.
@@ -129,6 +167,7 @@ impl JmxRequest {
         let excluded = match self {
             Self::Read(all) => all.iter().map(|(bean, _)| bean).find(|bean| !is_granted(bean)),
             Self::Names { pattern, .. } if is_granted(pattern) => None,
+            Self::Invoke(_) => None,
             Self::Names { pattern, within } => {
                 let asked = BeanPattern::parse(pattern).map_err(|_| pattern.clone())?;
                 let shared = granted.iter().filter(|text| {
@@ -148,6 +187,7 @@ impl JmxRequest {
                 ["read"].into_iter().chain(names).collect()
             }
             Self::Names { pattern, .. } => vec!["names", pattern],
+            Self::Invoke(operation) => [vec!["invoke"], operation.words()].concat(),
         }
     }
 }
@@ -222,6 +262,8 @@ pub enum JmxAnswer {
     Values(Vec<AttributeResult>),
     /// To `names`.
     Names(Vec<String>),
+    /// To `invoke`: the result as JSON text.
+    Returned(String),
 }
 
 impl JmxAnswer {
@@ -244,6 +286,7 @@ impl JmxAnswer {
         match self {
             Self::Values(results) => results.iter().map(size).sum(),
             Self::Names(names) => names.iter().map(String::len).sum(),
+            Self::Returned(text) => text.len(),
         }
     }
 
@@ -271,6 +314,7 @@ impl fmt::Display for JmxAnswer {
         match self {
             Self::Values(results) => write!(f, "attributes: {}", results.len())?,
             Self::Names(names) => write!(f, "beans: {}", names.len())?,
+            Self::Returned(text) => write!(f, "returned {text}")?,
         }
         self.first_error().map_or(Ok(()), |message| write!(f, "; {message}"))
     }
@@ -297,6 +341,19 @@ mod tests {
         let answer = |bytes| JmxAnswer::Names(vec!["a".repeat(bytes)]).limited().map(drop);
         assert_eq!(answer(MAX_ANSWER_BYTES), Ok(()));
         assert_eq!(answer(MAX_ANSWER_BYTES + 1), Err(JmxRefusal::LargeAnswer));
+    }
+
+    #[test]
+    fn operations_take_plain_names_and_may_last_hours() {
+        for (table, directory, is_valid) in
+            [("T_1", "/a b", true), ("t,*", "/a", false), ("", "/a", false), ("t", "a", false)]
+        {
+            let (keyspace, table, directory) = ("k".into(), table.into(), directory.into());
+            let import =
+                JmxOperation::ImportSstables { keyspace, table, directory, verify_tokens: true };
+            let call = JmxCall::new(JmxRequest::Invoke(import), r#"{"timeout-ms": 36000000}"#);
+            assert_eq!(call.is_ok(), is_valid, "{call:?}");
+        }
     }
 
     #[test]

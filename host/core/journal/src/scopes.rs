@@ -4,7 +4,7 @@
 //! screen all work on [`Scopes`], so a new kind of list is one variant of [`Scope`].
 use crate::bean_pattern::BeanPattern;
 use core::fmt;
-use quorate_contract::{DEFAULT_BEANS, Manifest, Permission};
+use quorate_contract::{DEFAULT_BEANS, JmxOperation, Manifest, Permission};
 use quorate_spec::CommandRoles;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -31,6 +31,8 @@ pub enum Scope {
     WritableDirectories,
     /// Patterns of the MBeans that may be read.
     Beans,
+    /// Names of the JMX operations that may be invoked.
+    JmxOperations,
     /// Keys of `cassandra.yaml` that may be edited.
     Settings,
     /// Flags that take a name without `--allow-shell`.
@@ -50,6 +52,7 @@ impl Scope {
         Self::Directories,
         Self::WritableDirectories,
         Self::Beans,
+        Self::JmxOperations,
         Self::Settings,
         Self::OperatorArguments,
         Self::SkipConfirmation,
@@ -66,6 +69,7 @@ impl Scope {
             Self::Directories => &["files", "peer-files"],
             Self::WritableDirectories => &["files"],
             Self::Beans => &["jmx"],
+            Self::JmxOperations => &["jmx-change"],
             Self::Settings => &["settings-change"],
             Self::OperatorArguments => &["operator-arguments"],
             Self::SkipConfirmation => &["skip-confirmation"],
@@ -83,6 +87,7 @@ impl Scope {
             | Self::Directories
             | Self::WritableDirectories => true,
             Self::Beans
+            | Self::JmxOperations
             | Self::Settings
             | Self::OperatorArguments
             | Self::SkipConfirmation
@@ -122,6 +127,7 @@ impl Scope {
                 Self::Directories.declared(manifest).map(|_| all(&[writable_directories]))
             }
             Self::Beans => if_any(&[&manifest.beans]),
+            Self::JmxOperations => if_any(&[&manifest.jmx_operations]),
             Self::Settings => if_any(&[&manifest.settings]),
             Self::OperatorArguments => flags(Permission::OperatorArguments),
             Self::SkipConfirmation => flags(Permission::SkipConfirmation),
@@ -137,6 +143,7 @@ impl Scope {
         };
         match self {
             Self::NodetoolCommands
+            | Self::JmxOperations
             | Self::OperatorArguments
             | Self::SkipConfirmation
             | Self::ExceptionFlags => entry == item,
@@ -177,6 +184,10 @@ impl Scope {
             Self::Beans => (
                 entry.len() <= MAX_PATTERN_BYTES && BeanPattern::parse(entry).is_ok(),
                 "a bean's name or pattern of at most 200 bytes, such as java.lang:type=Memory,*",
+            ),
+            Self::JmxOperations => (
+                JmxOperation::NAMES.contains(&entry),
+                "an operation of jmx-change, such as bulk-load",
             ),
             Self::Settings => (entry.split('.').all(|key| is_word(key, "_-")), "KEY or KEY.CHILD"),
             Self::OperatorArguments | Self::SkipConfirmation | Self::ExceptionFlags => return None,
@@ -304,6 +315,7 @@ impl Scopes {
         let imports = self.allows(Scope::NodetoolCommands, "import").then_some("nodetool");
         match scope {
             Scope::NodetoolCommands | Scope::Settings => {}
+            Scope::JmxOperations => names.extend(imports),
             // nodetool prints most of Cassandra's beans.
             Scope::Beans => {
                 names.extend(self.list(Scope::NodetoolCommands).is_none().then_some("nodetool"))
@@ -320,6 +332,12 @@ impl Scopes {
             }
             Scope::WritableTables => names.extend(imports.into_iter().chain(["nodetool-files"])),
             Scope::Directories | Scope::WritableDirectories => names.extend(["nodetool-files"]),
+        }
+        let loads = ["import-sstables", "load-new-sstables", "bulk-load"];
+        if matches!(scope, Scope::Tables | Scope::WritableTables)
+            && loads.iter().any(|name| self.allows(Scope::JmxOperations, name))
+        {
+            names.insert("jmx-change");
         }
         names.retain(|name| grants.contains(*name) && !scope.grants().contains(name));
         names.into_iter().collect()

@@ -1,5 +1,6 @@
-//! The [`Jmx`] port: direct reads of a node's MBeans, which start no JVM there.
+//! The [`Jmx`] port: direct calls of a node's MBeans, which start no JVM there.
 use crate::{BoxFuture, ClusterError, NodeHost};
+use quorate_contract::JmxOperation;
 use quorate_ring::{ExpectedNode, Topology};
 use serde_json::Value;
 
@@ -25,13 +26,13 @@ pub enum JmxError {
     Node(ClusterError),
 }
 
-/// The reason why one attribute or one list of names has no value.
+/// The reason why an attribute, an operation or a list of names has no value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BeanError {
     /// No bean has this name.
     #[error("no such bean")]
     MissingBean,
-    /// The bean has no such attribute.
+    /// The bean has no such attribute or operation.
     #[error("no such attribute")]
     MissingAttribute,
     /// The JMX role may not read it.
@@ -40,6 +41,17 @@ pub enum BeanError {
     /// Cassandra threw an exception, or the value has no form in JSON.
     #[error("{0}")]
     Failed(String),
+}
+
+/// The end of an operation that was sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Invoked {
+    /// Its result, which is null if it has none.
+    Returned(Value),
+    /// The node refused it, or it threw an exception.
+    Failed(BeanError),
+    /// No answer came, for this reason. It may still be running.
+    Lost(String),
 }
 
 /// The question that [`Jmx::check_nodetool`] answers.
@@ -91,6 +103,14 @@ pub trait Jmx: Send + Sync {
         node: &'a NodeHost,
         attributes: &'a [(String, String)],
     ) -> JmxFuture<'a, Vec<Result<Value, BeanError>>>;
+
+    /// Sends an operation at most once, and waits without a time limit. After an error, it has not
+    /// been sent. Dropping the future does not stop it on the node.
+    fn invoke<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        operation: &'a JmxOperation,
+    ) -> JmxFuture<'a, Invoked>;
 
     /// Returns the sorted names of the beans that match a pattern.
     fn bean_names<'a>(

@@ -38,14 +38,14 @@ pub use cql::{
 };
 pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
 pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
-pub use jmx::{BeanError, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
+pub use jmx::{BeanError, Invoked, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
 pub use lease::{KnownWork, Lease, Leases};
 pub use logins::LoginTransport;
 pub use node_reports::{OwnState, SchemaReport};
 pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};
 pub use preflight::{Preflight, ProbeRequest};
 pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, ProviderFuture};
-pub use quorate_contract::OnLost;
+pub use quorate_contract::{JmxOperation, OnLost};
 pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
     ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, AttributeResult, BackupCall,

@@ -81,7 +81,7 @@ impl AdmissionControl {
     /// Asks the guard again before an action if the run was interrupted, this machine was
     /// suspended, another node has gone out, or this node was down and may be back. A node that is
     /// drained or stopped continues at once if the policy exempts it: waiting would keep it down.
-    /// `work` is `None` if the run sends a CQL change, or only terminates earlier actions.
+    /// `work` is `None` if the run sends a CQL or JMX change, or only terminates earlier actions.
     ///
     /// Returns `true` if the guard was asked; its answer expires.
     pub(super) async fn ensure_admitted(

@@ -46,7 +46,7 @@ impl CqlCalls<'_> {
         };
         if call.is_change {
             self.peers.journal(CallRequest::CqlIntent(call.clone()), CallAnswer::CqlIntent).await?;
-            access.state.note_cql_change();
+            access.state.note_change();
         }
         let topology = access.locator.topology();
         let coordinator = CqlNode::new(&host, &topology, node);

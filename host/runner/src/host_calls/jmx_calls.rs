@@ -1,23 +1,55 @@
-//! The calls `jmx.read` and `jmx.names`.
+//! The calls of `jmx` and `jmx-change`.
 //!
-//! Both only read, so they need no admission, and are repeated if the process dies before their
-//! answer is journalled. Errors are journalled too: a run that turned to nodetool after
-//! `jmx-unavailable` must do so again in a replay.
-use super::{call_error, peer_calls::PeerCalls};
+//! A read needs no admission, and is repeated if the process dies before its answer is journalled.
+//! Errors are journalled too: a run that turned to nodetool after `jmx-unavailable` must do so
+//! again in a replay.
+//!
+//! A change is admitted like an action, and its intent is on disk before it is sent. The node keeps
+//! no result, so an intent without an answer is lost.
+use super::{action_admission::AdmissionControl, call_error, peer_calls::PeerCalls};
 use quorate_contract::JMX_UNAVAILABLE;
 use quorate_journal::{CallAnswer, CallRequest};
 use quorate_ports::{
-    AttributeResult, BeanError, CallError, ClusterErrorKind, Jmx, JmxAnswer, JmxCall, JmxError,
-    JmxRequest, NodeHost,
+    AttributeResult, BeanError, CallError, ClusterErrorKind, Invoked, Jmx, JmxAnswer, JmxCall,
+    JmxError, JmxOperation, JmxRequest, NodeHost,
 };
 use std::time::Duration;
 
-/// The time limit of a call that sets none.
+/// The time limit of a read that sets none.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;
 
 /// Makes a call, and journals its result.
-pub(super) async fn run(peers: &PeerCalls, call: JmxCall) -> Result<JmxAnswer, CallError> {
+pub(super) async fn run(
+    peers: &PeerCalls,
+    admission: &AdmissionControl,
+    call: JmxCall,
+) -> Result<JmxAnswer, CallError> {
+    if call.request.is_change() {
+        // An error says that the job has ended, which is no answer to journal.
+        admission.ensure_admitted(None).await?;
+    }
     let result = send(peers, &call).await;
+    journal(peers, call, result).await
+}
+
+/// Answers a change that an earlier process may have sent.
+pub(super) async fn close_interrupted(
+    peers: &PeerCalls,
+    call: JmxCall,
+) -> Result<JmxAnswer, CallError> {
+    let error = lost(&call, "quorate was interrupted");
+    journal(peers, call, Err(error)).await
+}
+
+fn lost(call: &JmxCall, why: &str) -> CallError {
+    CallError::Lost(format!("{why} during `{call}`, which Cassandra may still be running"))
+}
+
+async fn journal(
+    peers: &PeerCalls,
+    call: JmxCall,
+    result: Result<JmxAnswer, CallError>,
+) -> Result<JmxAnswer, CallError> {
     peers.journal(CallRequest::Jmx(call), CallAnswer::Jmx(result.clone())).await?;
     result
 }
@@ -30,11 +62,18 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
     })?;
     let own = access.locator.target(access.node).key.0;
     let (node, host) = peers.locate_member(call.options.node.as_ref().unwrap_or(&own)).await?;
-    let limit_ms = call.options.timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
+    let is_change = call.request.is_change();
+    if is_change {
+        peers.journal(CallRequest::JmxIntent(call.clone()), CallAnswer::JmxIntent).await?;
+        access.state.note_change();
+    }
+    let default_ms = if is_change { JmxCall::MAX_CHANGE_MS } else { DEFAULT_TIMEOUT_MS };
+    let limit_ms = call.options.timeout_ms.unwrap_or(default_ms);
     let limit_ms = limit_ms.min(access.remaining_ms().unwrap_or(u64::MAX));
     let answer = async {
         match &call.request {
             JmxRequest::Read(attributes) => read(jmx, &host, attributes).await,
+            JmxRequest::Invoke(operation) => invoke(jmx, &host, operation, call).await,
             JmxRequest::Names { pattern, within } => {
                 names(jmx, &host, pattern, within.as_deref()).await
             }
@@ -42,7 +81,30 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
     };
     let answer = tokio::time::timeout(Duration::from_millis(limit_ms), answer).await;
     peers.release_connection(node, &host);
-    Ok(answer.map_err(|_| CallError::TimedOut(limit_ms))??.limited()?)
+    let timed_out = |_| match is_change {
+        true => lost(call, "the time limit passed"),
+        false => CallError::TimedOut(limit_ms),
+    };
+    Ok(answer.map_err(timed_out)??.limited()?)
+}
+
+async fn invoke(
+    jmx: &dyn Jmx,
+    host: &NodeHost,
+    operation: &JmxOperation,
+    call: &JmxCall,
+) -> Result<JmxAnswer, CallError> {
+    let (code, why) =
+        match jmx.invoke(host, operation).await.map_err(|error| node_error(host, error))? {
+            Invoked::Returned(value) => return Ok(JmxAnswer::Returned(value.to_string())),
+            Invoked::Lost(why) if operation.is_change() => return Err(lost(call, &why)),
+            Invoked::Lost(why) => ("jmx", why),
+            Invoked::Failed(BeanError::MissingAttribute) => {
+                ("no-operation", "this release of Cassandra does not have it".into())
+            }
+            Invoked::Failed(error) => (bean_code(&error), error.to_string()),
+        };
+    Err(call_error(code, format!("the JMX operation {} failed: {why}", operation.name())))
 }
 
 async fn read(

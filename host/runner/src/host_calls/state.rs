@@ -111,7 +111,7 @@ pub(crate) struct RunState(Mutex<RunProgress>);
 
 struct RunProgress {
     contact: Contact,
-    /// A CQL change may have been sent. That is no [`Contact`]: it has passed no fence.
+    /// A CQL or JMX change may have been sent. That is no [`Contact`]: it has passed no fence.
     has_sent_change: bool,
     admission: Admission,
     /// The run last continued without the guard, because Cassandra was found down.
@@ -195,7 +195,7 @@ impl RunState {
             true => Contact::Touched { boot_before },
             false => boot_before.map_or(Contact::Untouched, Contact::Possible),
         };
-        run.has_sent_change = calls.iter().any(|call| call.answer == Some(CallAnswer::CqlIntent));
+        run.has_sent_change = calls.iter().flat_map(|call| &call.answer).any(CallAnswer::is_intent);
         run.admission = Admission::Required;
     }
 
@@ -205,8 +205,8 @@ impl RunState {
         run.contact = Contact::Touched { boot_before: run.boot_before().cloned() };
     }
 
-    /// Notes that the intent of a CQL change is journalled.
-    pub(super) fn note_cql_change(&self) {
+    /// Notes that the intent of a CQL or JMX change is journalled.
+    pub(super) fn note_change(&self) {
         self.lock().has_sent_change = true;
     }
 

@@ -2,7 +2,8 @@
 use crate::fake::RunnerEnv;
 use quorate_ports::{
     BeanError, BoxFuture, Cluster, ClusterError, ClusterErrorKind, CommandLine, DiscoveredTopology,
-    Gauge, Jmx, JmxFuture, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides, SchemaReport,
+    Gauge, Invoked, Jmx, JmxFuture, JmxOperation, NodeHost, NodetoolCheck, OwnState,
+    ReplicationOverrides, SchemaReport,
 };
 use quorate_ring::{Address, ClusterName, ExpectedNode, RingMember, parse::NetStats};
 use serde_json::{Value, json};
@@ -19,7 +20,7 @@ pub(crate) struct CheapCluster {
     expected: Mutex<BTreeSet<String>>,
     /// The hosts of the reads whose `Stopped` needs nodetool.
     pub(crate) strict_reads: Mutex<Vec<String>>,
-    /// The node and the attribute of each read of a bean.
+    /// The node and the attribute or operation of each call of a bean.
     pub(crate) bean_reads: Mutex<Vec<String>>,
     /// The keys of the nodes whose nodetool reaches another Cassandra.
     pub(crate) wrong_nodetools: Mutex<BTreeSet<String>>,
@@ -121,6 +122,20 @@ impl Jmx for CheapCluster {
                 });
             }
             Ok(values)
+        })
+    }
+
+    fn invoke<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        operation: &'a JmxOperation,
+    ) -> JmxFuture<'a, Invoked> {
+        Box::pin(async move {
+            self.bean_reads.lock().unwrap().push(format!("{} {operation}", node.key.0));
+            match operation.directory() {
+                Some(_) => std::future::pending().await,
+                None => Ok(Invoked::Returned(Value::Null)),
+            }
         })
     }
 

@@ -1,11 +1,11 @@
-//! A component's reads over JMX: their answers, the journal and replays.
+//! A component's calls over JMX: their answers, the journal and replays.
 use crate::{
     cheap_cluster::CheapCluster,
     cql_calls::crash_after,
     fake::{RunnerEnv, command},
 };
 use quorate_journal::encode;
-use quorate_ports::{CallError, JmxAnswer, JmxCall, JmxRequest, Outcome};
+use quorate_ports::{CallError, JmxAnswer, JmxCall, JmxOperation, JmxRequest, Outcome};
 use quorate_schedule::{JobEnd, Policy};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -80,4 +80,36 @@ async fn answers_keep_to_grant_and_time_limit() {
         env.drive().await.unwrap();
         assert_eq!(*answers.lock().unwrap(), [json!(expected)]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_operation_is_lost_and_never_sent_again() {
+    let (mut env, answers) = job(JmxRequest::Invoke(JmxOperation::TerminateRepairs));
+    let cluster = CheapCluster::install(&mut env);
+    env.drive().await.unwrap();
+    assert_eq!(replayed_answer(&mut env, &answers).await, json!({"Ok": {"returned": "null"}}));
+    for record in ["jmx-intent", r#"{"jmx":"#] {
+        crash_after(&mut env, record);
+        assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+        assert!(answers.lock().unwrap().pop().unwrap()["Err"]["lost"].is_string());
+    }
+    assert_eq!(*cluster.bean_reads.lock().unwrap(), ["10.0.0.2 terminate-repairs"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn process_that_lost_the_job_sends_no_operation() {
+    let (mut env, _) = job(JmxRequest::Invoke(JmxOperation::TerminateRepairs));
+    let cluster = CheapCluster::install(&mut env);
+    *env.store.faults.deposed.lock().unwrap() = Some("jmx-intent");
+    assert!(env.drive().await.is_err());
+    assert!(cluster.bean_reads.lock().unwrap().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn operation_past_its_time_limit_is_lost() {
+    let (mut env, answers) =
+        job(JmxRequest::Invoke(JmxOperation::BulkLoad { directory: "/k/t".into() }));
+    CheapCluster::install(&mut env);
+    assert_ne!(env.drive().await.unwrap(), Some(JobEnd::Completed));
+    assert!(answers.lock().unwrap()[0]["Err"]["lost"].is_string());
 }

@@ -8,7 +8,7 @@ use super::{metric_beans, object_names, storage_service, stream_manager};
 use crate::nodetool::{CallContext, NodetoolFault};
 use crate::sim_spec::SimRelease;
 
-const STORAGE: &str = "org.apache.cassandra.db:type=StorageService";
+pub(super) const STORAGE: &str = "org.apache.cassandra.db:type=StorageService";
 const PROXY: &str = "org.apache.cassandra.db:type=StorageProxy";
 const SNITCH: &str = "org.apache.cassandra.db:type=EndpointSnitchInfo";
 const LOCATION: &str = "org.apache.cassandra.db:type=LocationInfo";

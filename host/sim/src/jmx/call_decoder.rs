@@ -1,5 +1,5 @@
-//! Reads a client's RMI messages. Every argument of a supported call consists of strings, so the
-//! decoder keeps only those. Back references are not supported.
+//! Reads a client's RMI messages. The decoder keeps only the strings of each argument, and its
+//! booleans as strings. Back references are not supported.
 
 const MAGIC: &[u8] = b"\xac\xed\x00\x05";
 const MAX_DEPTH: usize = 16;
@@ -153,6 +153,15 @@ impl<'a> Decoder<'a> {
         match self.class()? {
             b"javax.management.ObjectName" => {
                 self.value(depth)?;
+                self.expect(b"\x78")
+            }
+            b"java.lang.Boolean" => {
+                self.number(1).map(|flag| self.strings.push((flag != 0).to_string()))
+            }
+            b"java.util.HashSet" => {
+                self.expect(b"\x77\x0c")?;
+                self.take(8)?;
+                (0..self.number(4)?).try_for_each(|_| self.value(depth))?;
                 self.expect(b"\x78")
             }
             b"java.rmi.MarshalledObject" => {

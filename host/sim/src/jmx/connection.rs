@@ -10,6 +10,7 @@ use super::bean_server::{BeanServer, equivalent_commands};
 use super::call_decoder::{BeanRead, DecodeError, Message, Method, decode};
 use super::java_classes::{NO_SUCH_OBJECT, RUNTIME_EXCEPTION, SECURITY, SERVER_STUB, SESSION_STUB};
 use super::java_value::{Answer, Exception, Java};
+use super::operations;
 use super::port_state::JmxPort;
 use super::reply_encoder::write_reply;
 use crate::nodetool::{CallContext, NodetoolFault, login_refusal, wait_for_schema_answers};
@@ -135,6 +136,11 @@ impl JmxConnection {
 
     async fn read(&self, read: &BeanRead, fault: Option<&NodetoolFault>) -> Answer {
         let world = &*self.world;
+        if let BeanRead::Operation { bean, name, arguments } = read
+            && let Some(answer) = operations::invoke(world, self.node, bean, name, arguments).await
+        {
+            return answer;
+        }
         for command in equivalent_commands(read) {
             self.with_port(|port| *port.reads.entry(command).or_default() += 1);
             world.holds.wait_if_held(command).await;

@@ -8,6 +8,7 @@ mod java_value;
 mod listener;
 mod metric_beans;
 mod object_names;
+mod operations;
 mod port_state;
 mod reply_encoder;
 mod storage_service;

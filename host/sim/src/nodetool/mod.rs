@@ -13,7 +13,7 @@ mod repair;
 mod ring_change_samples;
 mod ring_changes;
 mod ring_describering;
-mod sstable_commands;
+pub(crate) mod sstable_commands;
 mod status_output;
 mod tpstats_hints;
 

@@ -49,9 +49,19 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
         cluster.repairs.push(repair);
         cluster.repairs.len()
     });
-    world.holds.wait_if_held("repair").await;
-    world.holds.wait_if_held(&format!("repair on {node}")).await;
-    tokio::time::sleep(world.spec.timings.repair).await;
+    let work = async {
+        world.holds.wait_if_held("repair").await;
+        world.holds.wait_if_held(&format!("repair on {node}")).await;
+        tokio::time::sleep(world.spec.timings.repair).await;
+    };
+    tokio::select! {
+        biased;
+        () = terminated(world, number) => {
+            world.holds.change(|held| held.calls.retain(|call| !call.is_closed()));
+            return Err(failed("Terminate session is called"));
+        }
+        () = work => {}
+    }
     let succeeded = processes() == Some(before);
     let repair = world.with_cluster(|cluster, now| {
         let repair = &mut cluster.repairs[number - 1];
@@ -73,6 +83,15 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
          {TIME} Repair completed successfully\n\
          {TIME} Repair command #{number} finished in 0 seconds\n"
     )))
+}
+
+/// Waits until `forceTerminateAllRepairSessions` has ended the repair with this number.
+async fn terminated(world: &World, number: usize) {
+    let mut changes = world.holds.changes();
+    while world.read_cluster(|cluster, _| cluster.repairs[number - 1].ended.is_none()) {
+        // The sender lives as long as the world.
+        let _ = changes.changed().await;
+    }
 }
 
 fn failed(why: &str) -> ToolReply {

@@ -14,7 +14,7 @@ const JOBS: &str = "-j|--jobs=";
 type CommandOutput = Result<String, ToolReply>;
 
 /// Runs the command; `None` where the command is about something else.
-pub(super) fn run(
+pub(crate) fn run(
     disk: &NodeDisk,
     version: SimRelease,
     command: &str,
@@ -55,7 +55,7 @@ fn each_table(
 }
 
 /// The tables that `[KEYSPACE [TABLE…]]` names.
-pub(super) fn tables<'a>(
+pub(crate) fn tables<'a>(
     disk: &'a NodeDisk,
     words: &[&str],
 ) -> Result<Vec<&'a DiskTable>, ToolReply> {

@@ -85,6 +85,7 @@ impl Head {
             directories: Vec::new(),
             writable_directories: Vec::new(),
             beans: Vec::new(),
+            jmx_operations: Vec::new(),
         };
         let mut arguments = Vec::new();
         let (mut stated, mut nodetool) = (None, None);

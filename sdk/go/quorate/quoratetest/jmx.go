@@ -10,8 +10,9 @@ import (
 //
 //	jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE  []any, with a value or an error for each attribute
 //	jmx names PATTERN                       []string
+//	jmx invoke NAME KEYSPACE TABLE PATH     the result; absent members are left out
 //
-// Both end in ` on KEY` if the options name a node. Unless a `jmx` call is next in the script, they
+// All end in ` on KEY` if the options name a node. Unless a `jmx` call is next in the script, they
 // fail with `jmx-unavailable`.
 
 func (s *Scripted) nextJMX(call, options string) Reply {
@@ -56,4 +57,18 @@ func (s *Scripted) BeanNames(pattern, options string) (names []string, err error
 	reply := s.nextJMX("jmx names "+pattern, options)
 	s.decode(s.encode(reply.Value), &names)
 	return names, reply.Err
+}
+
+// InvokeJMX implements [quorate.JMXChangeHost].
+func (s *Scripted) InvokeJMX(operation, options string) (string, error) {
+	var asked quorate.JMXOperation
+	s.decode(operation, &asked)
+	call := "jmx invoke"
+	for _, word := range []string{asked.Operation, asked.Keyspace, asked.Table, asked.Directory} {
+		if word != "" {
+			call += " " + word
+		}
+	}
+	reply := s.nextJMX(call, options)
+	return s.encode(reply.Value), reply.Err
 }

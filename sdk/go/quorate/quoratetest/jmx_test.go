@@ -28,3 +28,9 @@ func TestFindsPropertiesBesideQuotedCommas(t *testing.T) {
 	assertEqual(t, quorate.BeanProperty(name, "key"), "c")
 	assertEqual(t, quorate.BeanProperty(name, "scope"), "")
 }
+
+func TestOperationReturnsItsResult(t *testing.T) {
+	node := nodeOn(Script(t, Reply{Call: "jmx invoke bulk-load /k/t on n2"}))
+	load := quorate.JMXOperation{Operation: "bulk-load", Directory: "/k/t"}
+	assertEqual(t, must(quorate.InvokeJMX[any](node, load, quorate.JMXOptions{Node: "n2"})) == nil, true)
+}

@@ -1,6 +1,20 @@
-//! The real host's side of [`Jmx`].
-use super::{Real, asked, bindings::quorate::plugin::jmx, call_error, read};
-use crate::{AttributeValue, CallError, Jmx, JmxOptions};
+//! The real host's side of [`Jmx`] and [`JmxChange`].
+use super::{
+    Real, asked,
+    bindings::quorate::plugin::{jmx, jmx_change},
+    call_error, read,
+};
+use crate::{AttributeValue, BeanValue, CallError, Jmx, JmxChange, JmxOperation, JmxOptions};
+
+impl JmxChange for Real {
+    fn invoke(
+        &self,
+        operation: &JmxOperation,
+        options: &JmxOptions,
+    ) -> Result<BeanValue, CallError> {
+        read("an operation's result", jmx_change::invoke(&asked(operation)?, &asked(options)?))
+    }
+}
 
 impl Jmx for Real {
     fn read_attributes(

@@ -1,6 +1,6 @@
-//! The scripted host's side of [`Jmx`].
+//! The scripted host's side of [`Jmx`] and [`JmxChange`].
 use super::{Reply, Scripted};
-use crate::{AttributeValue, CallError, JMX_UNAVAILABLE, Jmx, JmxOptions};
+use crate::{AttributeValue, CallError, JMX_UNAVAILABLE, Jmx, JmxChange, JmxOperation, JmxOptions};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -46,6 +46,12 @@ impl Jmx for Scripted {
 
     fn bean_names(&self, pattern: &str, options: &JmxOptions) -> Result<Vec<String>, CallError> {
         self.answer_jmx(&format!("jmx names {pattern}"), options)
+    }
+}
+
+impl JmxChange for Scripted {
+    fn invoke(&self, operation: &JmxOperation, options: &JmxOptions) -> Result<Value, CallError> {
+        self.answer_jmx(&format!("jmx invoke {operation}"), options)
     }
 }
 

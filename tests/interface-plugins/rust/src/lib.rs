@@ -2,11 +2,11 @@
 use quorate_sdk::{
     Args, Argument, ArgumentKind, BackupChange, BackupReport, Backups, ChangeKind, Claim,
     ClusterChange, CommandHelp, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, HelpGroup,
-    Host, Impact, Jmx, JmxOptions, JobState, Machines, Manifest, NODETOOL_CALL, NewMachine, Node,
-    Outcome, PeerFiles, PeerScript, Permission, PlanContext, PlanDocument, RANDOM_PASSWORD, Remedy,
-    RepairQuery, RepairedRanges, Repairs, Replicas, Results, RingChange, Select, ServiceControl,
-    ServiceStep, Settings, SettingsChange, Shell, Stage, TokenSpan, Tunables, WriteOptions,
-    argument, bean_property,
+    Host, Impact, Jmx, JmxChange, JmxOperation, JmxOptions, JobState, Machines, Manifest,
+    NODETOOL_CALL, NewMachine, Node, Outcome, PeerFiles, PeerScript, Permission, PlanContext,
+    PlanDocument, RANDOM_PASSWORD, Remedy, RepairQuery, RepairedRanges, Repairs, Replicas, Results,
+    RingChange, Select, ServiceControl, ServiceStep, Settings, SettingsChange, Shell, Stage,
+    TokenSpan, Tunables, WriteOptions, argument, bean_property,
     cql::{quote_name, quote_string},
 };
 use std::collections::BTreeMap;
@@ -32,6 +32,7 @@ pub fn manifest() -> Manifest {
             Permission::RemoteSecrets,
         ],
         beans: vec!["d:*".into()],
+        jmx_operations: vec!["count-repairs".into()],
         settings: vec!["concurrent_reads".into(), "concurrent_writes".into()],
         help: CommandHelp {
             group: Some(HelpGroup::Data),
@@ -77,6 +78,7 @@ pub fn run<
         + Cql
         + CqlChange
         + Jmx
+        + JmxChange
         + Machines
         + Repairs
         + Replicas
@@ -93,6 +95,10 @@ pub fn run<
     match node.context().stage.as_str() {
         "cql" => return lock_role(node.host(), args),
         "jmx" => return read_beans(node.host()),
+        "jmx-change" => {
+            let count = node.host().invoke(&JmxOperation::CountRepairs, &JmxOptions::default())?;
+            return Ok(Outcome::done(count.to_string()));
+        }
         "machines" => return swap_machine(node.host()),
         "backups" => return report_backups(node.host()),
         "repairs" => return add_remaining(node.host()),

@@ -299,7 +299,7 @@ impl PolicyRule {
             );
             location.deny("programs", what)?;
         }
-        let unlisted = ["cql", "cql-change", "machines", "nodetool-files"]
+        let unlisted = ["cql", "cql-change", "jmx-change", "machines", "nodetool-files"]
             .into_iter()
             .find(|it| request.capabilities.contains(*it));
         if let Some(unlisted) = unlisted

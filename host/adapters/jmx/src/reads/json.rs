@@ -29,7 +29,7 @@ pub(crate) async fn names(
     }
 }
 
-fn bean_error(error: ReadError) -> BeanError {
+pub(crate) fn bean_error(error: ReadError) -> BeanError {
     if error.is_missing_bean() {
         BeanError::MissingBean
     } else if error.is_missing_member() {
@@ -48,7 +48,7 @@ fn public_text(error: &ReadError) -> String {
 }
 
 /// Converts a value. NaN and the infinities become null.
-fn to_json(value: &JavaValue) -> Result<Value, BeanError> {
+pub(crate) fn to_json(value: &JavaValue) -> Result<Value, BeanError> {
     Ok(match value {
         JavaValue::Null => Value::Null,
         JavaValue::Bool(flag) => Value::from(*flag),

@@ -3,7 +3,7 @@ use super::{
     request::{Operation, Request},
     stub::ObjectId,
 };
-use crate::serial::{Writer, tag};
+use crate::serial::{Argument, Writer, tag};
 use zeroize::Zeroize;
 
 pub(super) const CALL: u8 = 0x50;
@@ -79,16 +79,33 @@ impl Call {
             }
             Request::Invoke(operation) => {
                 let (bean, name, argument) = operation.parts();
-                call = Self::new(connection, INVOKE);
-                call.message.object_name(bean).string(name).marshalled_strings(argument.as_slice());
-                call.message.strings(argument.and(Some("java.lang.String")).as_slice());
+                call =
+                    Self::invoke(connection, bean, name, argument.map(Argument::Text).as_slice());
                 if let Operation::DescribeRing(_) = operation {
                     call.max_reply_bytes = MAX_EXCHANGE_BYTES;
                 }
+                return call;
             }
         }
         // The last argument is always the subject to act for.
         call.message.null();
+        call
+    }
+
+    pub(super) fn invoke(
+        connection: &ObjectId,
+        bean: &str,
+        name: &str,
+        arguments: &[Argument<'_>],
+    ) -> Self {
+        let signature = Vec::from_iter(arguments.iter().map(Argument::java_type));
+        let mut call = Self::new(connection, INVOKE);
+        call.message
+            .object_name(bean)
+            .string(name)
+            .marshalled(arguments)
+            .strings(&signature)
+            .null();
         call
     }
 

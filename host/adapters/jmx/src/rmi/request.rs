@@ -1,4 +1,4 @@
-//! Everything that a session can ask. No request changes a node, so each may be sent twice.
+//! The reads of a session. No request changes a node, so each may be sent twice.
 use crate::{serial::ReadError, value::JavaValue};
 
 /// The result of one attribute, operation or search.
@@ -23,8 +23,7 @@ pub(crate) enum Request<'a> {
     Invoke(Operation<'a>),
 }
 
-/// The operations that may be invoked. A JMX call has no claim and no stored result, so an
-/// operation that changes anything must be an action instead.
+/// The operations that only read. Any other needs a `SingleCall`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Operation<'a> {
     /// The data center of the node with this address.

@@ -11,7 +11,7 @@ use super::{
     request::{Reply, Request},
     stub::Stub,
 };
-use crate::value::JavaValue;
+use crate::{serial::Argument, value::JavaValue};
 use std::{
     sync::{Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -32,6 +32,18 @@ pub(crate) struct Session {
     connection: Stub,
     idle_channels: Mutex<Vec<Channel>>,
     channel_permits: Semaphore,
+}
+
+/// An operation with a new channel of its own, so it can run for hours beside the reads.
+pub(crate) struct SingleCall(Channel, Call);
+
+impl SingleCall {
+    /// Sends the operation, and waits for its end. After an error, its outcome is unknown.
+    pub(crate) async fn send(self) -> Result<Reply, SessionError> {
+        let mut outcomes = Vec::new();
+        self.0.exchange(&[self.1], &mut outcomes).await?;
+        outcomes.first().map(Outcome::value).ok_or(SessionError::Closed)
+    }
 }
 
 impl Session {
@@ -82,6 +94,19 @@ impl Session {
     ) -> Result<[Reply; N], SessionError> {
         let replies = self.batch(&[Request::Attributes { bean, names: &names }], limit).await?;
         Ok(replies.try_into().expect("each name has one reply"))
+    }
+
+    /// Connects for an operation that must not be sent twice.
+    pub(crate) async fn prepare(
+        &self,
+        bean: &str,
+        name: &str,
+        arguments: &[Argument<'_>],
+        limit: Duration,
+    ) -> Result<SingleCall, SessionError> {
+        let channel = timeout(limit, self.endpoint.open_channel(self.connection.port, limit)).await;
+        let channel = channel.map_err(|_| SessionError::TimedOut)??;
+        Ok(SingleCall(channel, Call::invoke(&self.connection.id, bean, name, arguments)))
     }
 
     /// Logs out, which frees a thread on the node. Without an open channel this does nothing, and

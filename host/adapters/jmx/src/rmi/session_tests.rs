@@ -4,7 +4,7 @@ use super::{
     test_server::{Answer, REGISTRY_PORT, SERVER_PORT, TestServer},
 };
 use crate::{
-    serial::{Writer, tag},
+    serial::{Argument, Writer, tag},
     value::JavaValue,
 };
 use quorate_dial::DialError;
@@ -47,6 +47,23 @@ async fn uses_the_stubs_port_but_not_its_host() {
         server.state().dials,
         [REGISTRY_PORT, SERVER_PORT].map(|port| ("127.0.0.1".to_owned(), port))
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn single_call_runs_for_hours_beside_reads_and_is_not_repeated() {
+    let (server, session) = connect().await;
+    let arguments = [Argument::Text("a"), Argument::SetOfOne("b"), Argument::Flag(true)];
+    let prepare = |name| session.prepare("a:b=c", name, &arguments, LIMIT);
+    assert_eq!(prepare("Echoes").await.unwrap().send().await, Ok(Ok("a".into())));
+    let call = prepare("Blocks").await.unwrap();
+    let cut_later = async {
+        sleep(Duration::from_secs(36_000)).await;
+        assert_eq!(read(&session, "A").await, Ok(Ok("A".into())));
+        server.state().connections.abort_all();
+        server.state().dials.clear();
+    };
+    assert_eq!(tokio::join!(call.send(), cut_later).0, Err(SessionError::Closed));
+    assert!(server.state().dials.is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,27 @@ use super::{modified_utf8, tag};
 
 const OBJECT_NAME_VERSION: i64 = 1_081_892_073_854_801_359;
 const MARSHALLED_OBJECT_VERSION: i64 = 8_988_374_069_173_025_854;
+const BOOLEAN_VERSION: i64 = -3_665_804_199_014_368_530;
+const HASH_SET_VERSION: i64 = -5_024_744_406_713_321_676;
+
+/// An argument of an operation.
+#[derive(Clone, Copy)]
+pub(crate) enum Argument<'a> {
+    Text(&'a str),
+    Flag(bool),
+    SetOfOne(&'a str),
+}
+
+impl Argument<'_> {
+    /// Returns the type in the operation's signature.
+    pub(crate) fn java_type(&self) -> &'static str {
+        match self {
+            Self::Text(_) => "java.lang.String",
+            Self::Flag(_) => "boolean",
+            Self::SetOfOne(_) => "java.util.Set",
+        }
+    }
+}
 
 /// The bytes written so far.
 #[derive(Default)]
@@ -41,11 +62,11 @@ impl Writer {
     }
 
     /// Writes the arguments of an operation: a `MarshalledObject` that holds an `Object[]`.
-    pub(crate) fn marshalled_strings(&mut self, texts: &[&str]) -> &mut Self {
+    pub(crate) fn marshalled(&mut self, arguments: &[Argument<'_>]) -> &mut Self {
         let mut inner = Self(Vec::with_capacity(128));
-        inner.raw(&tag::STREAM_HEADER).array_header("[Ljava.lang.Object;", texts.len());
-        for text in texts {
-            inner.string(text);
+        inner.raw(&tag::STREAM_HEADER).array_header("[Ljava.lang.Object;", arguments.len());
+        for argument in arguments {
+            inner.argument(*argument);
         }
         let fields = [("I", "hash"), ("[B", "locBytes"), ("[B", "objBytes")];
         self.raw(&[tag::OBJECT]).class(
@@ -55,6 +76,23 @@ impl Writer {
             &fields,
         );
         self.raw(&[0; 4]).null().array_header("[B", inner.0.len()).raw(&inner.0)
+    }
+
+    fn argument(&mut self, argument: Argument<'_>) -> &mut Self {
+        match argument {
+            Argument::Text(text) => self.string(text),
+            Argument::Flag(flag) => self
+                .raw(&[tag::OBJECT])
+                .class("java.lang.Boolean", BOOLEAN_VERSION, 0, &[("Z", "value")])
+                .raw(&[flag.into()]),
+            Argument::SetOfOne(text) => {
+                self.raw(&[tag::OBJECT]);
+                self.class("java.util.HashSet", HASH_SET_VERSION, tag::HAS_WRITE_METHOD, &[]);
+                // The capacity, the load factor and the size.
+                let header = [16, 0.75_f32.to_bits(), 1].map(u32::to_be_bytes).concat();
+                self.raw(&[tag::BLOCK, 12]).raw(&header).string(text).raw(&[tag::END_BLOCK])
+            }
+        }
     }
 
     /// Starts an array. Java does not check the version of an array's class.

@@ -22,8 +22,9 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    backups, cluster, cql, cql_change, flow, jmx, log, machines, nodetool, peer_files, peer_script,
-    repairs, replicas, results, script, service, settings, settings_change, shell, tunables, types,
+    backups, cluster, cql, cql_change, flow, jmx, jmx_change, log, machines, nodetool, peer_files,
+    peer_script, repairs, replicas, results, script, service, settings, settings_change, shell,
+    tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -54,6 +55,7 @@ mod bindings {
                 import quorate:plugin/cql@0.1.0;
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/jmx@0.1.0;
+                import quorate:plugin/jmx-change@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;
@@ -143,6 +145,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Granted(Capability::CqlChange) => {
             cql_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::JmxChange) => {
+            jmx_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Granted(Capability::Jmx) => {
             jmx::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -252,7 +252,7 @@ async fn check_interfaces(language: &str) {
     create_project(project, language, "command", "interfaces");
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
     let imports = "shell files peer-files peer-script cql cql-change jmx machines backups \
-        settings settings-change";
+        jmx-change settings settings-change";
     set_imports(project, language, imports);
     let command = build_command(project, language).await;
     let table = fs::read(templates().join("interface-cases.json")).unwrap();
@@ -267,6 +267,7 @@ async fn check_interfaces(language: &str) {
             Capability::Cql,
             Capability::CqlChange,
             Capability::Jmx,
+            Capability::JmxChange,
             Capability::Machines,
             Capability::Service,
             Capability::Settings,

@@ -87,6 +87,32 @@ async fn only_listed_beans_are_read() {
 }
 
 #[tokio::test]
+async fn only_listed_operations_are_invoked() {
+    let cases = [("ok", "bulk-load|/k/t"), ("denied", "terminate"), ("invalid", "bulk-load|k/t")];
+    assert_codes(&[Permission::NodetoolFiles], &cases).await;
+    assert_codes(&[], &[("denied", cases[0].1)]).await;
+}
+
+#[tokio::test]
+async fn operation_is_no_action_and_is_denied_in_a_dry_run() {
+    let engine = engine(GuestLimits { actions: 2, ..GuestLimits::default() });
+    let command = {
+        let _lock = lock("widens");
+        engine
+            .load_with_permissions("widens", hostile("widens"), Permissions::Bundled)
+            .await
+            .unwrap()
+    };
+    for (stage, expected) in [("load", 5), ("preview", 0)] {
+        let (operations, calls) = (["terminate"; 5], FakeCalls::new());
+        let mut input = input("UN", json!({ "call": operations }));
+        input.context.stage = stage.into();
+        run(&command, input, &calls).await;
+        assert_eq!(calls.calls().len(), expected, "{stage}");
+    }
+}
+
+#[tokio::test]
 async fn unavailable_read_is_no_action() {
     let engine = engine(GuestLimits { actions: 2, ..GuestLimits::default() });
     let command = load(&engine, "widens").await;

@@ -324,6 +324,7 @@ impl HostCalls for FakeCalls {
                 JmxAnswer::Values(vec![AttributeResult::Json("7".into()); all.len()])
             }
             JmxRequest::Names { .. } => JmxAnswer::Names(Vec::new()),
+            JmxRequest::Invoke(_) => JmxAnswer::Returned("null".into()),
         })))
     }
 

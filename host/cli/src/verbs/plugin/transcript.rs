@@ -106,9 +106,10 @@ fn call_lines(request: &CallRequest, answer: &CallAnswer) -> Vec<String> {
                 line.replacen("script", &format!("peer-script {}", script.node.escape_debug()), 1),
             )
         }
-        CallRequest::Job(_) | CallRequest::PeerRead(_) | CallRequest::Jmx(_) => {
-            (Vec::new(), request.to_string())
-        }
+        CallRequest::Job(_)
+        | CallRequest::PeerRead(_)
+        | CallRequest::Jmx(_)
+        | CallRequest::JmxIntent(_) => (Vec::new(), request.to_string()),
         CallRequest::Cql(call) | CallRequest::CqlIntent(call) => {
             let options = Some(&call.options).filter(|it| **it != Default::default());
             let options = options.map(|it| format!("  options {}", serde_json::json!(it)));
@@ -153,6 +154,7 @@ fn answer_suffix(answer: &CallAnswer) -> String {
         | CallAnswer::PeerRead(Ok(_))
         | CallAnswer::Cql(Ok(_))
         | CallAnswer::CqlIntent
+        | CallAnswer::JmxIntent
         | CallAnswer::Job(Ok(_))
         | CallAnswer::Refresh(Ok(_))
         | CallAnswer::Topology(Ok(_))

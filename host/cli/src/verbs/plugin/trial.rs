@@ -113,6 +113,7 @@ fn reaches_this_machine(capability: Capability) -> bool {
         | Capability::Cql
         | Capability::CqlChange
         | Capability::Jmx
+        | Capability::JmxChange
         | Capability::Machines
         | Capability::Service
         | Capability::Settings

@@ -100,6 +100,9 @@ impl SimulatedNodes {
             JmxRequest::Names { within, .. } => self
                 .given_document(node, &CallRequest::Jmx(call.clone()), "jmx")?
                 .map(|names| JmxAnswer::granted_names(names, within.as_deref())),
+            JmxRequest::Invoke(_) => self
+                .given_document(node, &CallRequest::Jmx(call.clone()), "jmx")?
+                .map(|result: Value| JmxAnswer::Returned(result.to_string())),
         };
         let unavailable = || CallError::Other {
             code: JMX_UNAVAILABLE.into(),

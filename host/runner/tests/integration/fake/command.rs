@@ -65,6 +65,7 @@ pub fn command(
         directories: Vec::new(),
         writable_directories: Vec::new(),
         beans: Vec::new(),
+        jmx_operations: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
 }
