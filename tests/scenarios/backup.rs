@@ -45,6 +45,8 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
     env.run_cli(&["logs", &job]).await.code(0).assert_stdout(r#"TRUNCATE "shop"."orders";"#);
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
     assert!(!output.out.contains("TRUNCATE \""), "it would delete the restored rows");
+    env.assert_each_ran("import", 0);
+    env.assert_each_ran("refresh", 0);
     output.assert_stdout("s; next: run `quorate repair --table shop.orders --seed-host ");
     assert_eq!(env.order_rows(), rows);
     assert_eq!(env.snapshot_counts(), [0; 2]);
@@ -54,8 +56,10 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
     let env = TestEnv::small(SimRelease::V4_0_17, 1).await;
-    let breaks_off = format!("{}; exit 9", upload_command(&env));
+    let breaks_off =
+        format!("{}; echo quorate-progress: 4 8 30 sent >&2; exit 9", upload_command(&env));
     let output = env.run_job_on_seed("backup", &["--upload", &breaks_off]).await;
+    let output = output.assert_stdout("sent 4 B of 8 B, about 30s left");
     let tag = format!("backup-{}", output.code(1).assert_stdout("its snapshot is kept").job_id());
     assert!(env.sim.disk(0).snapshots().contains(&tag));
     let output =
@@ -134,6 +138,10 @@ async fn backup_runs_beside_a_repair_and_outlives_a_failed_upload() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn max_failures_bounds_failed_uploads() {
     let env = TestEnv::installed(SimRelease::V4_1_9).await;
+    // All three nodes share their data.
+    let line = "plan backup --upload false --transfers 2 --seed-host @0";
+    let plan = env.expect_cli(&format!("{line} {}", env.access_flags()), 0, "in 2 waves").await;
+    plan.assert_stdout("transfer upload: the nodes now hold ");
     let output = env.run_job("backup", &split_args("--upload false --max-failures 1")).await;
     output.code(1).assert_stdout("2 failed, 1 not begun");
     env.shutdown_unharmed().await;

@@ -112,7 +112,9 @@ async fn checks_the_store_and_never_writes_to_it() {
     let env = TestEnv::small(V4_1_9, 1).await;
     let (store, directory) = (create_store(&env), env.home.path().join("store"));
     env.expect_line(&format!("backup --store {store}-no --dry-run"), 1, "is it mounted?").await;
-    env.expect_line(&format!("backup --store {store} --dry-run"), 0, "can be read").await;
+    env.expect_line(&format!("backup --store {store} --dry-run"), 0, "can be read")
+        .await
+        .assert_stdout("transfer upload: up to ");
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
 
     let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();

@@ -7,6 +7,8 @@ use super::{DiskTable, NodeDisk, entries, name_of};
 use crate::sim_spec::SimRelease;
 
 const DATA: &str = "Data.db";
+/// An SSTable also opens without this component.
+const DIGEST: &str = "Digest.crc32";
 const COMPONENTS: [&str; 4] = [DATA, "Index.db", "Statistics.db", "TOC.txt"];
 
 impl NodeDisk {
@@ -75,6 +77,7 @@ impl NodeDisk {
         for file in components(&data) {
             fs::write(&file, if file == data { rows.to_owned() } else { COMPONENTS.join("\n") })?;
         }
+        fs::write(component(&data, DIGEST), crc32fast::hash(rows.as_bytes()).to_string())?;
         self.process().sstables.insert(data);
         Ok(())
     }
@@ -120,8 +123,8 @@ impl NodeDisk {
     }
 
     fn adopt(&self, from: &Path, to: PathBuf) -> io::Result<()> {
-        for (old, new) in components(from).iter().zip(components(&to)) {
-            fs::rename(old, new)?;
+        for name in component_names(from) {
+            fs::rename(component(from, name), component(&to, name))?;
         }
         self.process().sstables.insert(to);
         Ok(())
@@ -151,6 +154,14 @@ fn format_of(data: &Path) -> &str {
 }
 
 /// All files of the SSTable with this `Data.db`.
-pub(super) fn components(data: &Path) -> [PathBuf; 4] {
-    COMPONENTS.map(|component| data.with_file_name(name_of(data).replace(DATA, component)))
+pub(super) fn components(data: &Path) -> Vec<PathBuf> {
+    component_names(data).into_iter().map(|name| component(data, name)).collect()
+}
+
+fn component_names(data: &Path) -> Vec<&'static str> {
+    COMPONENTS.into_iter().chain(component(data, DIGEST).exists().then_some(DIGEST)).collect()
+}
+
+fn component(data: &Path, name: &str) -> PathBuf {
+    data.with_file_name(name_of(data).replace(DATA, name))
 }

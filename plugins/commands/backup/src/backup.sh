@@ -30,7 +30,20 @@ note_snapshot() {
     [ -z "$missing" ] ||
         fail "the snapshot $TAG is incomplete in the data directories of cassandra.yaml: $missing" \
             "is missing. Check --conf-dir, and that Cassandra was restarted after the last edit"
+    rm -f "$work/given-up"
+    guard_disks
 }
+
+# Starts disk_guard.sh, unless it runs. It gets none of the job's variables, which may be secret.
+guard_disks() (
+    cd /
+    lock=$(command -v flock) || :
+    apart=$(command -v setsid) || :
+    env -i PATH="$PATH" LC_ALL=C TAG="$TAG" ${apart:+"$apart"} ${lock:+"$lock" -n "$work/."} \
+        sh -c "$(print_disk_guard)" quorate-snapshot-guard "$work" </dev/null >/dev/null 2>&1 &
+)
+
+why_given_up() { [ ! -f "$work/given-up" ] || sed 's/^/given up: /' "$work/given-up"; }
 
 # Reads the paths of the snapshot's files, and prints the first thing that they lack. Cassandra
 # writes one manifest.json for each table, into any data directory, and lists every Data.db there.
@@ -107,9 +120,16 @@ link_trees() {
 
 list_tree() (
     cd "$1/$aside/data"
-    find . -type f -printf '%P\0' >../names
+    find . -type f -printf '%P\n' >../all
+    : >../sstables
+    awk 'NR == FNR { if (sub(/-Digest\.crc32$/, "-Data.db")) has_digest[$0] = 1; next }
+        $0 in has_digest { print >"../sstables"; next }
+        { print }' ../all ../all >../others
     choose_sha256
-    xargs -0r $sha256 <../names >../digests
+    tr '\n' '\0' <../others | xargs -0r $sha256 >../digests
+    check_sstables ../sstables >../checked
+    sed "/ ok$/!s/.*/$no_sha256/" ../checked >>../digests
+    cat ../others ../sstables | tr '\n' '\0' >../names
     xargs -0r stat -c '%s %n' -- <../names >../sizes
     cut -c -64 ../digests | paste -d ' ' - ../sizes
 )
@@ -125,6 +145,7 @@ upload_data() {
     trap 'exit 1' HUP INT TERM
     for data; do link_trees "$data"; done
     check_snapshot "$@"
+    guard_disks
     mkdir -p "$work/manifest"
     while IFS= read -r place; do list_tree "$place"; done <"$work/places" >"$list"
     sort -u -o "$list" "$list"
@@ -132,9 +153,14 @@ upload_data() {
     while IFS= read -r place; do
         [ ! -s "$place/$aside/names" ] || transfer "$place/$aside/data" data
     done <"$work/places"
+    # The command may have succeeded with the files that were left.
+    [ ! -f "$work/given-up" ] || fail "the snapshot $TAG was given up during its upload"
 }
 
-sum_up() { sum_up_list "$list"; }
+sum_up() {
+    print_corrupt "$list"
+    sum_up_list "$list"
+}
 
 upload_manifest() {
     cat >"$work/manifest/manifest.json"
@@ -142,7 +168,7 @@ upload_manifest() {
     : >"$work/uploaded"
 }
 
-is_uploaded() { [ ! -f "$work/uploaded" ] || echo yes; }
+is_uploaded() { [ ! -f "$work/uploaded" ] || { print_corrupt "$list" && echo yes; }; }
 
 remove_snapshot() {
     for data; do rm -rf "$data"/*/*/snapshots/"$TAG"; done

@@ -1,5 +1,5 @@
 //! The stages of `backup --store`.
-use crate::snapshot::{NodeSnapshot, SCRIPT};
+use crate::snapshot::{NodeSnapshot, SCRIPT, UploadResult, corrupt_files};
 use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
     StartRecord, Store, to_json_line,
@@ -29,6 +29,7 @@ pub(crate) fn owns_data(node: &NodeFacts) -> bool {
 pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
     store: &Store<'_, H>,
     tag: &str,
+    label: &str,
     scope: &Transfer,
 ) -> Result<Outcome, Failure> {
     let node = store.node();
@@ -56,7 +57,8 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
         members: members.len() as u32,
         has_schema: schema.is_ok(),
     };
-    let (inventory, ring) = (store.inventory()?, node.host().backup_context()?.ring);
+    let inventory = store.inventory()?;
+    let quorate_sdk::BackupContext { ring, replication, .. } = node.host().backup_context()?;
     let rings = inventory.rings();
     if !rings.is_empty() && !rings.contains(&OWN_RING) {
         node.warn(
@@ -64,13 +66,24 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
              keeps them, unless it has --all-rings",
         );
     }
-    let mut input = inventory.start_line(&start, ring)? + &to_json_line(&members)?;
+    // `StartRecord` is released, and cannot gain a field.
+    let with_label = format!("{{\"label\":{},", to_json_line(&label)?.trim_end());
+    let mut input = inventory.start_line(&start, ring)?.replacen('{', &with_label, 1)
+        + &to_json_line(&members)?;
     if let Ok(schema) = &schema {
         input += &to_json_line(schema)?;
         input.extend(schema.iter().flat_map(|object| [&object.statements, "\n\n"]));
     }
-    let call = store.step(RECORDS, "begin_backup", &[]).env("TAG", tag);
-    call.env("JOB_MS", start.job_ms.to_string()).stdin(input).check()?;
+    input.insert_str(0, &to_json_line(&replication)?);
+    let script = [quorate_backup_store::PLACEMENT_SCRIPT, RECORDS].concat();
+    let call = store.step(&script, "begin_backup", &[NODETOOL_CALL.into()]).env("TAG", tag);
+    let end = call.env("JOB_MS", start.job_ms.to_string()).stdin(input).check()?;
+    if end.stdout.text()?.lines().any(|line| line == "no tokens") {
+        node.warn(
+            "cannot record the tokens of `nodetool ring`, so `restore-cluster` will need every \
+             node of this backup",
+        );
+    }
     Ok(Outcome::done(format!("began the backup {tag}")))
 }
 
@@ -137,7 +150,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<
     }
 
     /// Uploads the files that the store lacks, or with `is_full` all, and then the node's records.
-    pub(crate) fn upload(&self, is_full: bool) -> Result<String, Failure> {
+    pub(crate) fn upload(&self, is_full: bool) -> Result<UploadResult, Failure> {
         let node = self.store.node();
         let draft = answer(self.step("read_draft_unless_purged"))?;
         let mut manifest = BackupManifest::parse_stored(&draft)?;
@@ -171,7 +184,13 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<
             uploaded_bytes,
             manifest_sha256: SHA256_PLACEHOLDER.into(),
         };
-        Ok(summary + finish_node(self.store, &manifest.tag, Some((part, &manifest)))?)
+        let corrupt = corrupt_files(&output);
+        if !corrupt.is_empty() {
+            self.store.report_damage(&[]);
+        }
+        let content = Some((part, &manifest));
+        let end = finish_node(self.store, &manifest.tag, content, &self.snapshot.directories)?;
+        Ok(UploadResult { summary: summary + end, corrupt })
     }
 }
 
@@ -182,6 +201,10 @@ fn upload_warning(line: &str) -> Option<&'static str> {
         "mended" => Some(
             "replaced damaged files of earlier backups; each counts again once it passes \
              `quorate backups verify --tag TAG`",
+        ),
+        "archived" => Some(
+            "the store has archived files, so earlier backups may be unreadable. This backup does \
+             not use them. Remove the bucket's rule that archives files",
         ),
         "not mended" => Some("cannot replace damaged files of earlier backups in the store"),
         _ => None,
@@ -194,9 +217,10 @@ pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     tag: &str,
     content: Option<(Part, &BackupManifest)>,
+    directories: &[String],
 ) -> Result<&'static str, Failure> {
     let (node, (part, manifest)) = (store.node(), content.unzip());
-    let call = store.step(RECORDS, "finish_node", &[]).env("TAG", tag);
+    let call = store.step(RECORDS, "finish_node", directories).env("TAG", tag);
     let call = call.env("PART", part.as_ref().map_or("", |part| &part.name));
     let (job_ms, targets) = (node.context().created_ms, node.context().target_count as usize);
     let key = node.facts().key.clone();
@@ -213,6 +237,10 @@ pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     let finish = FinishRecord::new(job_ms, &members, &records);
     let input = to_json_line(&finish)? + &to_json_line(&records)?;
     store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
+    if output.lines().any(|line| line == "damaged") {
+        node.host().report_backups(&BackupReport::Made { complete: false })?;
+        return Ok("; the backup is damaged, because a node has a corrupt SSTable");
+    }
     let complete = finish.coverage == Coverage::Ring && start.keyspaces.is_empty();
     node.host().report_backups(&BackupReport::Made { complete })?;
     if finish.coverage == Coverage::Ring {

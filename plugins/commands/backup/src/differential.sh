@@ -22,11 +22,13 @@ read_draft_unless_purged() {
 }
 
 # Prints `IDENTITY BYTES KEYSPACE/TABLE-ID/FILE SOURCE` for each file of the snapshot. Cassandra's
-# manifests differ in each snapshot, so only an empty table gets one, with constant content.
+# manifests differ in each snapshot, so only an empty table gets one, with constant content. The
+# identity of a Data.db with a digest ends in `,crc`, so no cache from before that check matches it.
 describe_snapshot() {
     echo '{"files":[]}' >"$work/empty"
     tr '\n' '\0' <"$work/snapshot" | xargs -0r stat -c '%i,%s,%.9Y %s %n' -- >"$scratch/stat"
     EMPTY=$work/empty awk '
+        FILENAME == ARGV[1] { if (sub(/-Digest\.crc32$/, "-Data.db")) has_digest[$0] = 1; next }
         {
             source = substr($0, length($1 $2) + 3)
             at = count = split(source, name, "/")
@@ -35,12 +37,12 @@ describe_snapshot() {
             while (at < count) path = path "/" name[++at]
             if (path == table "/manifest.json") { tables[table] = 1; next }
             used[table] = 1
-            print $1 "," path, $2, path, source
+            print $1 "," path (source in has_digest ? ",crc" : ""), $2, path, source
         }
         END {
             for (table in tables)
                 if (!(table in used)) print "empty", 13, table "/manifest.json", ENVIRON["EMPTY"]
-        }' "$scratch/stat"
+        }' "$work/snapshot" "$scratch/stat"
 }
 
 source_column() { cut -d ' ' -f 4-; }
@@ -60,7 +62,12 @@ copy_changing_files() {
 
 # Adds `IDENTITY SHA256 BYTES SOURCE` to $work/digests for each file of a description.
 hash_files() {
-    copy_changing_files "$1" >"$scratch/sources"
+    awk '$1 ~ /,crc$/' "$1" >"$scratch/sstables"
+    source_column <"$scratch/sstables" >"$scratch/names"
+    gently check_sstables "$scratch/names" >"$scratch/checked"
+    sed -n 's/ corrupt$//p' "$scratch/checked" >>"$work/corrupt-digests"
+    awk '$1 !~ /,crc$/' "$1" >"$scratch/others"
+    copy_changing_files "$scratch/others" >"$scratch/sources"
     awk -v large="$large_bytes" '$2 < large' "$scratch/sources" >"$scratch/small"
     source_column <"$scratch/small" | tr '\n' '\0' >"$scratch/names"
     xargs -0r sha256sum -- <"$scratch/names" >"$scratch/sums"
@@ -78,6 +85,9 @@ hash_files() {
             { source = substr($0, length($1 $2 $3) + 4) }
             FNR in digest { print $1, digest[FNR], $2, source }' "$scratch/sums" "$scratch/large" >>"$scratch/hashed"
     fi
+    awk -v none="$no_sha256" 'FILENAME == ARGV[1] { digest[FNR] = $2 == "ok" ? $1 : none; next }
+        FNR in digest { print $1, digest[FNR], $2, substr($0, length($1 $2 $3) + 4) }' \
+        "$scratch/checked" "$scratch/sstables" >>"$scratch/hashed"
     cat "$work/digests" "$scratch/hashed" >"$work/digests.new"
     mv "$work/digests.new" "$work/digests"
 }
@@ -91,7 +101,8 @@ link_sources() {
 
 # Matches the snapshot's files with the store's objects. Writes the list's entries, the objects
 # that are reused, those to upload, the files that must be hashed first, and the next cache. An old
-# digest counts only if its object is reused, so that whatever is uploaded has just been read.
+# digest counts only if its object is reused, so that whatever is uploaded has just been read. A
+# corrupt file gets the name of an object that never exists, and stays out of the cache.
 match_objects() {
     for name in entries reused new unknown cache; do : >"$scratch/$name"; done
     OUT=$scratch/ SUFFIX=$suffix awk '
@@ -107,7 +118,10 @@ match_objects() {
         {
             content = $1 in hashed ? hashed[$1] : cached[$1]
             digest = substr(content, 1, 64)
-            if (content in stored) {
+            if (digest ~ /^0+$/) {
+                print content, $3, substr(digest, 1, 16) >(ENVIRON["OUT"] "entries")
+                next
+            } else if (content in stored) {
                 print content, $3, stored[content] >(ENVIRON["OUT"] "entries")
                 print digest "." stored[content] >(ENVIRON["OUT"] "reused")
             } else if ($1 in hashed) {
@@ -122,12 +136,22 @@ match_objects() {
         }' "$scratch/retired" "$work/suffixes" "$scratch/objects" "$scratch/old-cache" "$work/digests" "$scratch/files"
 }
 
+# An archived object cannot be read, so it counts as retired.
+list_stored_objects() {
+    list_objects >"$scratch/objects"
+    cat "$scratch/archived" >>"$scratch/retired"
+}
+
 # Publishes the node's list, which keeps purges away from its objects. Then checks that no purge
 # has chosen a reused object before that. The order of these three requests matters.
 claim_objects() {
     match_objects
     if [ -s "$scratch/unknown" ]; then
-        hash_files "$scratch/unknown"
+        : >"$work/checked-bytes"
+        progress_next=uploaded
+        with_progress checked "$(sum_column 2 "$scratch/unknown")" checked_bytes hash_files "$scratch/unknown"
+        # shellcheck disable=SC2034 # with_progress reads it.
+        progress_next=
         match_objects
         [ ! -s "$scratch/unknown" ] || fail "cannot read $(sed 1q "$scratch/unknown" | source_column)"
     fi
@@ -138,7 +162,7 @@ claim_objects() {
     [ -s "$scratch/reused" ] || return 0
     get_directory "retired/$PART" "$scratch/notices"
     find "$scratch/notices" -type f -exec awk 1 {} + >>"$scratch/retired"
-    list_files "data/$PART" >"$scratch/objects"
+    list_stored_objects
     awk 'FILENAME == ARGV[1] { retired[$1] = 1; next }
         FILENAME == ARGV[2] { present[$2] = 1; next }
         $1 in retired || !($1 in present)' "$scratch/retired" "$scratch/objects" "$scratch/reused" >"$scratch/lost"
@@ -168,12 +192,32 @@ put_new_objects() {
     if [ $(($(wc -l <"$scratch/new") * 20)) -gt "$(wc -l <"$scratch/objects")" ]; then
         set -- "$@" --no-traverse=false
     fi
-    gently put_directory "$scratch/to-upload" "data/$PART" "$@"
+    rclone_with_progress uploaded "$(sum_column 1 "$scratch/new")" \
+        gently put_directory "$scratch/to-upload" "data/$PART" "$@"
+}
+
+# Marks this backup as damaged, and the earlier ones that have stored the same corrupt bytes.
+mark_corruption() {
+    corrupt_objects >"$scratch/known"
+    awk 'FILENAME == ARGV[1] || FILENAME == ARGV[2] { listed[$1] = 1; next }
+        substr($2, 1, 64) in listed && !($2 in listed) { print $2 }' \
+        "$work/corrupt-digests" "$scratch/known" "$scratch/objects" >"$scratch/copies"
+    mark_damage "$scratch/copies" || fail "an SSTable is corrupt, and the backup cannot be marked as damaged"
+    [ ! -s "$scratch/copies" ] || retire_objects "$PART" "$scratch/copies" corrupt-
+}
+
+# Writes the files that finish_node puts beside the node's record.
+write_extras() {
+    mkdir -p "$work/extras"
+    awk '{ split($3, name, "[/-]"); bytes[name[1] "." name[2]] += $2 }
+        END { for (table in bytes) printf "%s %.0f\n", table, bytes[table] }' "$entries" | sort >"$work/extras/tables"
+    sed -n "s/^$no_sha256 [0-9]* \([^ ]*\) .*/\1/p" "$entries" >"$work/extras/corrupt"
 }
 
 upload_objects() {
     open_store
     check_snapshot "$@"
+    guard_disks
     describe_snapshot >"$scratch/files"
     suffix=$(random_suffix)
     echo "$suffix" >>"$work/suffixes"
@@ -181,21 +225,25 @@ upload_objects() {
     : >"$scratch/retired"
     : >"$scratch/old-cache"
     [ ! -r "$cache" ] || cat "$cache" >"$scratch/old-cache"
-    list_files "data/$PART" >"$scratch/objects"
+    list_stored_objects
     for tries_left in 4 3 2 1 0; do
         claim_objects
         [ -s "$scratch/lost" ] || break
         [ $tries_left != 0 ] || fail "purges keep removing the files that this backup would reuse"
     done
+    write_extras
+    [ ! -s "$work/extras/corrupt" ] || mark_corruption
     if [ -s "$scratch/new" ]; then
+        [ ! -s "$scratch/archived" ] || echo archived
         put_new_objects
         # The upload of a cancelled job may outlive its snapshot, and must not count then.
         check_snapshot "$@"
         mend_objects || echo "not mended"
     fi
     {
+        print_corrupt "$entries"
         sum_up_list "$entries"
-        awk '{ bytes += $1 } END { printf "%.0f\n", bytes }' "$scratch/new"
+        sum_column 1 "$scratch/new"
     } >"$work/stored.new"
     mv "$work/stored.new" "$work/stored"
     # Without the cache, the next backup only has to read all files again.
@@ -203,8 +251,8 @@ upload_objects() {
         mv "$cache.$suffix" "$cache") 2>/dev/null || echo "no cache"
 }
 
-# Prints the summary of the list, and then the bytes that were uploaded. The list is never changed
-# afterwards, since the backup may already count as complete.
+# Prints the corrupt files, the summary of the list, and the bytes that were uploaded. The list is
+# never changed afterwards, since the backup may already count as complete.
 upload_once() {
     [ -f "$work/stored" ] || upload_objects "$@"
     cat "$work/stored"

@@ -6,6 +6,7 @@ mod list;
 mod logic;
 mod medusa;
 mod preview;
+mod purge;
 mod snapshot;
 mod stages;
 

@@ -2,7 +2,7 @@
 use crate::{
     by_command,
     differential::{self, NodeUpload},
-    list, medusa, preview,
+    list, medusa, preview, purge,
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
@@ -124,10 +124,14 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups
 ) -> Result<Outcome, Failure> {
     let (node, scope) = (store.node(), Transfer::read(args)?);
     match node.context().stage.as_str() {
-        "begin" => differential::begin(store, &tag, &scope),
+        "begin" => differential::begin(store, &tag, label(args)?, &scope),
+        stage if purge::STAGES.contains(&stage) => purge::run(store, args, &tag),
         stage if !differential::owns_data(node.facts()) => {
-            let end =
-                if stage == "upload" { differential::finish_node(store, &tag, None)? } else { "" };
+            let end = if stage == "upload" {
+                differential::finish_node(store, &tag, None, &[])?
+            } else {
+                ""
+            };
             Ok(Outcome::done(format!("the node is joining, and has no part in {tag}{end}")))
         }
         _ => {

@@ -33,5 +33,6 @@ pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files>(
     } else {
         node.info("a dry run does not try the command of --upload");
     }
+    Transfer::announce_sizes(node, &output);
     Ok(Outcome::done(text::sizes(&output)))
 }

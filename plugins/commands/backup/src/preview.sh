@@ -1,5 +1,5 @@
 # The steps of a dry run. They only read.
-# shellcheck disable=SC2154 # $root and $base are set by open_store.
+# shellcheck disable=SC2154 # $cluster_path and $base are set by open_store.
 
 # Takes the data directories. WANTED holds words KEYSPACE or KEYSPACE.TABLE, or none for all data.
 # Prints `size KEYSPACE BYTES` for that data, and `has NAME` for the names that it may have meant.
@@ -24,15 +24,16 @@ measure_tables() {
 
 reach_store() {
     open_store
-    try_rclone lsf "$root" >/dev/null || {
+    try_rclone lsf "$cluster_path" >/dev/null || {
         [ $? = 3 ] || fail_rclone lsf
         # The first backup creates its directories, but no bucket.
         [ -z "$BACKEND" ] || run_rclone lsf "${base%%/*}" >/dev/null
     }
-    case $root in
+    check_store_for_backup
+    case $cluster_path in
     /*)
-        [ -d "$root" ] || root=$base
-        [ -w "$root" ] || fail "$(id -un) cannot write to $root"
+        [ -d "$cluster_path" ] || cluster_path=$base
+        [ -w "$cluster_path" ] || fail "$(id -un) cannot write to $cluster_path"
         ;;
     esac
 }

@@ -1,13 +1,19 @@
 # Writes the records of a backup to the store. Needs store.sh, and TAG in the environment.
 # shellcheck disable=SC2154 # $scratch is set by open_store.
 
-# Reads the start record, ring.json and, if there is a schema, schema.json and schema.cql. All but
-# the last are one line each. The start record goes first: a purge removes whatever lacks one.
+# Reads the replication, the start record, ring.json and, if there is a schema, schema.json and
+# schema.cql. All but the last are one line each. The start record goes first: a purge removes
+# whatever lacks one. Takes the nodetool command, and needs placement.sh.
 begin_backup() {
+    IFS= read -r replication
     open_store
+    prepare_store
     cat >"$scratch/input"
-    get_directory index "$scratch/index" --include "/$TAG.started.json"
+    get_directory index "$scratch/index" --include "/$TAG.started.json" \
+        --include "/$TAG.finished.json" --include "/$TAG@*.started.json"
     start=$scratch/index/$TAG.started.json
+    [ -f "$start" ] || [ -z "$(ls "$scratch/index")" ] ||
+        fail "the store has a pinned or partly purged backup $TAG: use another --label or job id"
     [ ! -s "$start" ] || grep -qF "\"job-ms\":$JOB_MS," "$start" || ! grep -q '}$' "$start" ||
         fail "the store already has a backup $TAG: use another --label or job id"
     sed -n 1p "$scratch/input" >"$start"
@@ -18,6 +24,7 @@ begin_backup() {
         sed -n 3p "$scratch/input" >"$scratch/backup/schema.json"
         sed 1,3d "$scratch/input" >"$scratch/backup/schema.cql"
     fi
+    write_placement "$scratch/backup/placement.txt" "$replication" "$@"
     (cd "$scratch/backup" && sha256sum -- *) >"$scratch/SHA256SUMS"
     mv "$scratch/SHA256SUMS" "$scratch/backup"
     put_records "$scratch/backup" "backups/$TAG"
@@ -27,11 +34,11 @@ begin_backup() {
 # Uploads the file, if there is one, and then the record with the file's digest.
 put_pair() {
     cat >"$scratch/input"
-    mkdir "$scratch/first" "$scratch/second"
+    mkdir -p "$scratch/first" "$scratch/second"
     sed 1d "$scratch/input" >"$scratch/first/$1"
     sed -n "1s/\"@SHA256@\"/\"$(sha256_of "$scratch/first/$1")\"/;1p" "$scratch/input" >"$scratch/second/$3"
     [ ! -s "$scratch/first/$1" ] || put_records "$scratch/first/$1" "$2"
-    put_records "$scratch/second/$3" "$4"
+    put_records "$scratch/second" "$4"
 }
 
 # Writes the names of the backup's records to $scratch/records, and fails if it has not begun here.
@@ -45,11 +52,17 @@ list_backup() {
 # Prints the number of nodes that own data now. Takes the nodetool command.
 count_members() { "$@" status | grep -c '^[UD][NLM] '; }
 
-# Reads the node's record and its manifest. Prints how many nodes have a record now.
+# Reads the node's record and its manifest. Takes the data directories if the node has a part.
+# Prints `damaged` if any node has a corrupt file, and then how many nodes have a record now.
 finish_node() {
     open_store
+    mkdir "$scratch/second"
+    for extra in ${1:+"$1/.quorate-$TAG/backups/extras"/*}; do
+        [ ! -s "$extra" ] || cp "$extra" "$scratch/second/${RECORD%.json}.${extra##*/}"
+    done
     put_pair "$TAG.json" "lists/$PART" "$RECORD" "backups/$TAG/nodes"
     list_backup
+    if grep -q '^nodes/.*\.corrupt$' "$scratch/records"; then echo damaged; fi
     grep -c '^nodes/.*\.json$' "$scratch/records"
 }
 

@@ -3,7 +3,24 @@ use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
 use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script};
 
-pub(crate) const SCRIPT: &str = include_str!("backup.sh");
+pub(crate) const SCRIPT: &str = concat!(
+    include_str!("backup.sh"),
+    include_str!("check_sstables.sh"),
+    concat!("checker='", include_str!("check_sstables.py"), "'\n"),
+    concat!("print_disk_guard() {\ncat <<'END'\n", include_str!("disk_guard.sh"), "END\n}\n"),
+);
+
+/// The result of a node's upload.
+pub(crate) struct UploadResult {
+    pub(crate) summary: String,
+    /// The paths of the corrupt files.
+    pub(crate) corrupt: Vec<String>,
+}
+
+/// Returns the paths that `print_corrupt` has printed.
+pub(crate) fn corrupt_files(output: &str) -> Vec<String> {
+    output.lines().filter_map(|line| line.strip_prefix("corrupt ")).map(Into::into).collect()
+}
 
 /// The snapshot of the run's node.
 pub(crate) struct NodeSnapshot<'a, H> {
@@ -69,22 +86,49 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
         call.env("WANTED", wanted).check().map(drop)
     }
 
-    /// Runs an upload, which returns its summary, and then `clear`.
+    /// Runs an upload, and then `clear`. A corrupt file fails the run only after both.
     pub(crate) fn upload_and_clear(
         &self,
         clear: fn(&Self) -> Result<(), Failure>,
-        upload: impl FnOnce() -> Result<String, Failure>,
+        upload: impl FnOnce() -> Result<UploadResult, Failure>,
     ) -> Result<Outcome, Failure> {
         let tag = &self.tag;
-        let summary = upload().map_err(|failure| {
-            failure.because(format!("{tag} is incomplete; its snapshot is kept for a retry"))
-        })?;
+        let UploadResult { summary, corrupt } =
+            upload().map_err(|failure| self.explain(failure))?;
         clear(self).map_err(|failure| {
             failure.because(format!("{tag} was uploaded, but its snapshot was not cleared"))
         })?;
+        if let Some((first, others)) = corrupt.split_first() {
+            others.iter().for_each(|path| self.node.warn(&format!("{path} is corrupt too")));
+            let why = format!(
+                "{tag} is damaged: {first} does not match its Digest.crc32 on this node. All good \
+                 files were backed up. Run `quorate scrub --node {} --table {}`, and then make a \
+                 new backup",
+                self.node.facts().key,
+                Vec::from_iter(first.split(['/', '-']).take(2)).join(".")
+            );
+            return Err(Failure::new("corrupt", why));
+        }
         let product = format!("backed up as {tag}");
         self.node.note(ResultNote::product(&product));
         Ok(Outcome::done(format!("{product}: {summary}")))
+    }
+
+    /// Says what has become of the snapshot after a failed upload.
+    fn explain(&self, failure: Failure) -> Failure {
+        let tag = &self.tag;
+        // After any other failure, the node may not answer.
+        if failure.code == "exit"
+            && let Ok(output) = answer(self.step("why_given_up"))
+            && let Some(why) = output.lines().find_map(|line| line.strip_prefix("given up: "))
+        {
+            let text = format!(
+                "the node gave up the snapshot {tag} before it filled the disk: {why}. Make a new \
+                 backup, with more free space, or a higher --bandwidth or --transfers"
+            );
+            return Failure::new("disk", text);
+        }
+        failure.because(format!("{tag} is incomplete; its snapshot is kept for a retry"))
     }
 
     pub(crate) fn clear(&self) -> Result<(), Failure> {

@@ -1,5 +1,5 @@
 //! The arguments and the stages of `backup`.
-use crate::differential::owns_data;
+use crate::{differential::owns_data, purge};
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
@@ -27,6 +27,7 @@ pub fn manifest() -> Manifest {
         "Command that copies $LOCAL_DIR on the node to $REMOTE_DIR; logged, so use no secrets";
     let own = vec![
         excluding(&others, store),
+        excluding(&others, StoreOptions::key_argument()),
         excluding(&others, bandwidth),
         excluding(&others, argument("full", Flag, "Also upload the files that --store has")),
         argument("upload", Text, upload).with_value_name("COMMAND"),
@@ -49,12 +50,23 @@ pub fn manifest() -> Manifest {
         ),
     ];
     Manifest {
-        arguments: [own, Transfer::arguments("Back up only this keyspace or table")].concat(),
+        arguments: [
+            own,
+            purge::arguments(),
+            Transfer::arguments("Back up only this keyspace or table"),
+        ]
+        .concat(),
         dry_run_stages: vec!["preview".into()],
-        lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"].map(Into::into).into(),
+        lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"]
+            .into_iter()
+            .chain(purge::STAGES)
+            .map(Into::into)
+            .collect(),
         programs: vec!["medusa".into()],
         optional_cql: true,
-        permissions: vec![Permission::ReportBackups],
+        strategy: Some("all".into()),
+        dc_parallel: true,
+        permissions: vec![Permission::RemoteSecrets, Permission::ReportBackups],
         help: help(),
         no_canary: Some("a backup takes its snapshots on all nodes at once".into()),
         roles: Some(vec![CommandRole::Backup]),
@@ -132,7 +144,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         return Ok(PlanDocument { stages: vec![list] });
     }
     check_tag(label(&args)?)?;
-    let max_concurrency = Some(Transfer::read(&args)?.nodes);
+    Transfer::read(&args)?;
     let after_failure = AfterFailure::GoOn;
     let method = Method::read(&args)?;
     if context.dry_run && !matches!(method, Method::Medusa) {
@@ -145,26 +157,27 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if matches!(method, Method::Medusa) { "medusa-" } else { "" },
         label(&args)?
     ));
-    let bounded = |name, summary| Stage {
+    let is_store = matches!(method, Method::Store(_));
+    let upload = |name, summary| Stage {
         if_stopped: if_stopped.clone(),
         notes: Vec::from_iter(partial_note(context)),
-        max_concurrency,
         keeps_serving: true,
         read_only: true,
         after_failure,
         ..Stage::new(name, summary)
     };
+    let bounded = |name, summary| Transfer::stage(context, is_store, upload(name, summary));
     let snapshot = Stage {
         after_failure,
         if_stopped: if_stopped.clone(),
         ..Stage::at_once("snapshot", "Flush and take a snapshot")
     };
     let stages = match method {
-        Method::Medusa => vec![snapshot, bounded("medusa", "Run medusa backup")],
+        Method::Medusa => vec![snapshot, bounded("medusa", "Run medusa backup")?],
         Method::Command(command) => {
             Transfer::check_command("upload", command)?;
             let summary = "Upload the snapshot and its manifest, then clear the snapshot";
-            vec![snapshot, bounded("upload", summary)]
+            vec![snapshot, bounded("upload", summary)?]
         }
         Method::Store(_) if label(&args)?.len() > MAX_STORE_LABEL_BYTES => {
             return Err(
@@ -174,7 +187,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Method::Store(_) => {
             let begin = Stage::at_once("begin", "Save the schema and the ring in the store");
             let summary = "Upload the files that the store lacks, then clear the snapshot";
-            vec![Stage { once: true, ..begin }, snapshot, bounded("upload", summary)]
+            let mut stages =
+                vec![Stage { once: true, ..begin }, snapshot, bounded("upload", summary)?];
+            purge::add_stages(&args, &mut stages)?;
+            stages
         }
     };
     Ok(PlanDocument { stages })

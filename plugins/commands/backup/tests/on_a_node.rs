@@ -1,7 +1,7 @@
 //! `backup` with its scripts, on a node in a temporary directory.
 #![allow(clippy::unwrap_used)]
 use command_backup::{plan, run};
-use quorate_node_data::{BackupManifest, testing::Machine};
+use quorate_node_data::{BackupManifest, answer, step, testing::Machine};
 use quorate_sdk::{
     BackupReport, Failure, Node, NodeFacts, Outcome, PlanContext, ResultNote, RunContext,
     testing::{Reply, Scripted, args, facts, ok, printed},
@@ -107,14 +107,13 @@ fn medusa_uploads_the_common_snapshot_if_it_can() {
 }
 
 #[test]
-fn plan_limits_uploads_and_rejects_bad_arguments() {
+fn plan_rejects_bad_arguments() {
     let planned = |given| {
         plan(&PlanContext {
             arguments: serde_json::from_value(given).unwrap(),
             ..Default::default()
         })
     };
-    assert_eq!(planned(json!({"upload": "x"})).unwrap().stages[1].max_concurrency, Some(2));
     for wrong in [
         json!({"upload": " "}),
         json!({"upload": "rsync -a / store:/"}),
@@ -266,4 +265,88 @@ fn linked_sstable_component_is_not_left_out_silently() {
     machine.sh("ln -s $PWD/info d1/shop/carts-01/nb-1-big-Index.db");
     let failure = stage(&machine, "snapshot").unwrap_err();
     assert!(failure.message.contains("carts-01/nb-1-big-Index.db is a link"), "{failure}");
+}
+
+#[test]
+fn default_limit_follows_the_ring_and_the_bandwidth() {
+    for (given, nodes, limit, rate) in [
+        (json!({"store": "s3://b", "bandwidth": "50M"}), 100, None, Some(50 << 20)),
+        (json!({"store": "s3://b", "bandwidth": "1K", "transfers": 7}), 100, Some(7), Some(1024)),
+        (json!({"store": "s3://b", "bandwidth": "off"}), 100, Some(25), None),
+        (json!({"tool": "medusa", "bandwidth": "50M"}), 6, Some(2), None),
+        (json!({"upload": "x", "bandwidth": "50M"}), 3, Some(1), None),
+    ] {
+        let (arguments, nodes) = (serde_json::from_value(given).unwrap(), vec![facts("UN"); nodes]);
+        let context = PlanContext { arguments, nodes, ..Default::default() };
+        let upload = plan(&context).unwrap().stages.pop().unwrap();
+        assert_eq!(upload.max_concurrency, limit);
+        assert_eq!(upload.transfer.unwrap().bytes_per_second, rate);
+    }
+}
+
+#[test]
+fn corrupt_sstable_fails_the_run_after_the_upload() {
+    for setup in [":", "echo 'exit 127' >bin/python3; chmod +x bin/python3"] {
+        let machine = Machine::default();
+        machine.sh(setup);
+        machine.sh("printf 4162300063 >d1/shop/carts-01/nb-1-big-Digest.crc32
+            cd d2/shop/carts-01; printf 2518091892 >nb-2-big-Digest.crc32; echo twp >nb-2-big-Data.db");
+        stage(&machine, "snapshot").unwrap();
+        let failure = stage(&machine, "upload").unwrap_err();
+        assert!(failure.message.contains("carts/nb-2-big-Data.db does not match"), "{failure}");
+        let check = "awk '{ print $1, $3 }' ../manifest/files.txt | sha256sum -c --quiet || :";
+        let bad = machine.sh(&format!("cd {PLACE}/data; {check}"));
+        assert_eq!(bad, "shop/carts/nb-2-big-Data.db: FAILED");
+        assert_eq!(machine.sh("find . -name '.quorate-backup*'"), "");
+    }
+}
+
+/// A scrub can leave such a digest.
+#[test]
+fn stale_digest_passes_only_with_good_chunks() {
+    for (format, zeros, row, code) in
+        [("nb", 23, "one", None), ("me", 19, "one", None), ("nb", 23, "onf", Some("corrupt"))]
+    {
+        let machine = Machine::default();
+        machine.sh(&format!(
+            r"to=d1/shop/carts-01/{format}-5-big; printf 1 >$to-Digest.crc32
+            printf '%s\n\370\027\250\237' one {row} >$to-Data.db
+            (printf '\0\3LZ4'; head -c {zeros} /dev/zero; printf '\2'; head -c 15 /dev/zero
+                printf '\10') >$to-CompressionInfo.db"
+        ));
+        stage(&machine, "snapshot").unwrap();
+        assert_eq!(stage(&machine, "upload").err().map(|failure| failure.code).as_deref(), code);
+    }
+}
+
+#[test]
+fn snapshot_is_given_up_only_if_it_fills_the_disk() {
+    for (size_and_free, code) in
+        [("1000 0 50", Some("disk")), ("400 0 50", None), ("9000 0 200", None)]
+    {
+        let machine = Machine::default();
+        // The guard looks once more after the test has answered its first pause.
+        machine.sh(&format!(
+            r#"truncate -s 100K d1/shop/carts-01/nb-1-big-Data.db; mkfifo pause
+            echo 'echo; echo disk {size_and_free} 0% /data' >bin/df
+            echo "read line <$PWD/pause && rm $PWD/pause" >bin/sleep; chmod +x bin/*"#
+        ));
+        stage(&machine, "snapshot").unwrap();
+        machine.sh("{ rm d1/shop/carts-01/nb-1-big-Data.db; echo; } >pause
+            flock d1/.quorate-backup-job/backups true");
+        assert_eq!(machine.sh("find d1 d2/ -name backup-job").is_empty(), code.is_some());
+        assert_eq!(stage(&machine, "upload").err().map(|failure| failure.code).as_deref(), code);
+    }
+}
+
+/// The stand-in for `timeout` ends the reporter's first pause at once.
+#[test]
+fn progress_line_has_the_bytes_and_the_time_left() {
+    let machine = Machine::default();
+    machine.sh("echo 'mkdir ticked 2>/dev/null && exit 124; cat' >bin/timeout
+        echo '[ -d ticked ] && echo 20 || echo 10' >bin/date; chmod +x bin/*");
+    let script = "meter() { [ -d ticked ] && echo 300 || echo 100; }
+        main() { with_progress sent 900 meter false 2>&1 || echo failed; }\n";
+    let output = answer(step(&machine.node("upload"), script, "main", &[])).unwrap();
+    assert_eq!(output, "quorate-progress: 300 900 31 sent\nfailed\n");
 }

@@ -3,6 +3,7 @@ use quorate_sdk::{Call, Failure, Host, Node, OnLost, Script};
 
 const PRELUDE: &str = concat!(
     include_str!("prelude.sh"),
+    include_str!("progress.sh"),
     include_str!("../../lifecycle/src/volumes.sh"),
     include_str!("../../lifecycle/src/near_names.sh")
 );

@@ -1,6 +1,8 @@
 //! The arguments that say which tables travel, and on how many nodes at a time.
 use quorate_lifecycle::{Paths, TableChoice};
-use quorate_sdk::{Args, Argument, ArgumentKind, Failure, argument};
+use quorate_sdk::{
+    Args, Argument, ArgumentKind, DataTransfer, Failure, Host, Node, PlanContext, Stage, argument,
+};
 
 const NODES: i64 = 2;
 
@@ -12,7 +14,7 @@ pub struct Transfer {
     /// Empty for all tables of the keyspaces. Otherwise all that is chosen: `KEYSPACE.TABLE`, or
     /// `KEYSPACE` for a whole one.
     pub tables: Vec<String>,
-    /// Most nodes that transfer at a time.
+    /// The value of `--transfers`, or 2. [`Self::stage`] has a default that fits the ring.
     pub nodes: u32,
 }
 
@@ -21,17 +23,52 @@ impl Transfer {
     pub fn arguments(table_help: &str) -> Vec<Argument> {
         let mut all = TableChoice::arguments(table_help);
         all.extend([
-            Argument {
-                default: Some(NODES.to_string()),
-                ..argument(
-                    "transfers",
-                    ArgumentKind::Integer,
-                    "Maximum number of nodes that transfer at the same time",
-                )
-            },
+            argument(
+                "transfers",
+                ArgumentKind::Integer,
+                "Nodes at a time (default: all with a bandwidth limit, else a quarter)",
+            ),
             Paths::argument(),
         ]);
         all
+    }
+
+    /// Makes `base` a stage of transfers that `--transfers` limits. `is_store` says that
+    /// `--bandwidth` applies. The manifest should have the strategy `all` and `dc_parallel`.
+    ///
+    /// # Errors
+    /// Those of [`Self::read`].
+    pub fn stage(context: &PlanContext, is_store: bool, base: Stage) -> Result<Stage, Failure> {
+        let args = Args::new(context.arguments.clone());
+        let limit = bytes_per_second(&args)?.filter(|_| is_store);
+        let max_concurrency = match (args.integer("transfers")?, limit) {
+            (Some(_), _) => Some(Self::read(&args)?.nodes),
+            (None, Some(_)) => None,
+            // Full speed can slow a node down. With a quarter, most ranges keep a fast quorum.
+            (None, None) => Some(context.nodes.len().div_ceil(4).max(1) as u32),
+        };
+        Ok(Stage { max_concurrency, transfer: Some(DataTransfer::new(limit)), ..base })
+    }
+
+    /// Makes `base` a stage of transfers that only `--bandwidth` limits.
+    ///
+    /// # Errors
+    /// That argument is no text.
+    pub fn unlimited_stage(context: &PlanContext, base: Stage) -> Result<Stage, Failure> {
+        let limit = bytes_per_second(&Args::new(context.arguments.clone()))?;
+        Ok(Stage { transfer: Some(DataTransfer::new(limit)), ..base })
+    }
+
+    /// Tells the plan of a dry run how many bytes the node would transfer.
+    pub fn announce(node: &Node<impl Host>, bytes: u64) {
+        // A total of 0 would mean that there is no count.
+        node.progress_of("measured the data to transfer", 0, bytes.max(1));
+    }
+
+    /// Announces the sum of the lines `size NAME BYTES`.
+    pub fn announce_sizes(node: &Node<impl Host>, output: &str) {
+        let sizes = output.lines().filter_map(|line| line.strip_prefix("size ")?.split_once(' '));
+        Self::announce(node, sizes.filter_map(|(_, bytes)| bytes.parse::<u64>().ok()).sum());
     }
 
     /// Returns the chosen `KEYSPACE`s and `KEYSPACE.TABLE`s; none for all data.
@@ -71,4 +108,12 @@ impl Transfer {
                 .for_argument("transfers")),
         }
     }
+}
+
+/// Returns the limit of `--bandwidth`; `None` if it is `off` or absent.
+fn bytes_per_second(args: &Args) -> Result<Option<u64>, Failure> {
+    let text = args.text("bandwidth")?.unwrap_or_default();
+    Ok([('K', 10), ('M', 20), ('G', 30)].into_iter().find_map(|(unit, shift)| {
+        Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) << shift)
+    }))
 }
