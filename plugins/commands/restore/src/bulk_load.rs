@@ -73,8 +73,8 @@ impl<'a, H: Host> BulkLoader<'a, H> {
         let lacks_sjk = Release::of(self.node.facts()).is_ok_and(|it| it.line() < Line(4, 0));
         if self.program == JMX && lacks_sjk {
             let why = "before Cassandra 4.0, quorate itself must reach JMX (see `quorate doctor`); \
-                       or put a wrapper named sstableloader that adds the login on the nodes' PATH, \
-                       and use --loader sstableloader";
+                       or put a wrapper named sstableloader that adds the login on the nodes' \
+                       PATH, and use --loader sstableloader";
             return Err(Failure::new("refused", why));
         }
         self.name.set(self.program);
