@@ -288,10 +288,10 @@ fn check_argument(argument: &Argument, all: &[Argument]) -> Result<(), String> {
     }
     let is_plain = matches!(
         argument.kind,
-        ArgumentKind::Text | ArgumentKind::Integer | ArgumentKind::Duration
+        ArgumentKind::Text | ArgumentKind::Integer | ArgumentKind::Duration | ArgumentKind::Flag
     );
-    if argument.tunable && (!is_plain || argument.repeated || argument.trailing) {
-        return Err("cannot be `tunable`: only a single text, integer or duration can".into());
+    if argument.tunable && (!is_plain || argument.trailing) {
+        return Err("cannot be `tunable`: it is a file, an upload or `trailing`".into());
     }
     // Policies see a job's programs before it runs, and `quorate set` would change them later.
     if argument.program && (argument.kind != ArgumentKind::Text || argument.tunable) {

@@ -1,9 +1,10 @@
 //! Changes to a command's tunable arguments while its job exists.
 use crate::{EngineError, Session, prepare::command_arguments};
-use quorate_contract::{Argument, PlanContext};
+use quorate_contract::{Argument, ArgumentKind, PlanContext};
 use quorate_ports::JobId;
 use quorate_schedule::JobSetting;
 use quorate_spec::CommandRoles;
+use serde_json::Value;
 
 impl Session {
     /// Parses `NAME=VALUE` texts into settings for a job. The job's own component validates all
@@ -39,7 +40,7 @@ impl Session {
                 )));
             };
             check(&view.definition.command.roles(), argument, given)?;
-            let value = command_arguments::parse_value(argument, given)?;
+            let value = new_value(argument, given, all.get(name))?;
             all.insert(name.into(), value.clone());
             settings.push(JobSetting::Tunable { name: name.into(), value });
         }
@@ -49,5 +50,44 @@ impl Session {
             .await
             .map_err(|refusal| EngineError::plan_refused(command.manifest(), refusal))?;
         Ok(settings)
+    }
+}
+
+/// Returns an argument's value after `NAME=TEXT`. A repeated argument gains an item, and an empty
+/// text clears it.
+fn new_value(argument: &Argument, text: &str, old: Option<&Value>) -> Result<Value, EngineError> {
+    if argument.kind == ArgumentKind::Flag {
+        let invalid = |_| EngineError::usage(format!("{} takes true or false", argument.name));
+        return text.parse().map(Value::Bool).map_err(invalid);
+    }
+    if !argument.repeated {
+        return command_arguments::parse_value(argument, text);
+    }
+    if text.is_empty() {
+        return Ok(Value::Array(Vec::new()));
+    }
+    let mut items = old.and_then(Value::as_array).cloned().unwrap_or_default();
+    let item = command_arguments::parse_value(argument, text)?;
+    if !items.contains(&item) {
+        items.push(item);
+    }
+    Ok(Value::Array(items))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn flags_are_switched_and_lists_grow() {
+        let set = |kind: &str, text: &str| {
+            let argument =
+                json!({"name": "a", "help": "", "kind": kind, "repeated": kind == "text"});
+            new_value(&serde_json::from_value(argument).unwrap(), text, Some(&json!(["x"]))).ok()
+        };
+        assert_eq!([set("flag", "true"), set("flag", "yes")], [Some(json!(true)), None]);
+        let lists = [json!(["x", "y"]), json!(["x"]), json!([])];
+        assert_eq!(["y", "x", ""].map(|text| set("text", text)), lists.map(Some));
     }
 }
