@@ -10,6 +10,10 @@ type BackupContext struct {
 	Ring RingRecord `json:"ring"`
 	// A server runs the job, so removing the last complete backup should need an approval.
 	HasApprovals bool `json:"has-approvals"`
+	// The node of the last drill that passed.
+	LastDrilled string `json:"last-drilled,omitempty"`
+	// The replication map of each keyspace, as in CQL.
+	Replication map[string]map[string]string `json:"replication"`
 }
 
 // BackupsHost is the contract's interface `backups`. Requests and results are JSON.
@@ -51,6 +55,11 @@ func (b Backups) JobState(job string) (string, error) {
 // ReportMade says that this job makes a backup. A complete one counts once all nodes are done.
 func (b Backups) ReportMade(complete bool) error {
 	return b.report(map[string]any{"event": "made", "complete": complete})
+}
+
+// ReportDrill says that this job, which has the role `drill`, restores a node's part of a backup.
+func (b Backups) ReportDrill(tag, node string) error {
+	return b.report(map[string]any{"event": "drill", "tag": tag, "node": node})
 }
 
 // ReportChanged marks the backups of the jobs created at these times as `damaged`, `intact` or

@@ -7,6 +7,10 @@ export interface BackupContext {
   ring: RingRecord;
   /** A server runs the job, so removing the last complete backup should need an approval. */
   hasApprovals: boolean;
+  /** The node of the last drill that passed. */
+  lastDrilled?: string;
+  /** The replication map of each keyspace, as in CQL. */
+  replication: Record<string, Record<string, string>>;
 }
 
 /**
@@ -23,6 +27,8 @@ export interface Backups {
   jobState(job: string): 'open' | 'closed' | 'unknown';
   /** Says that this job makes a backup. A complete one counts once all nodes are done. */
   reportMade(backup: { complete: boolean }): void;
+  /** Says that this job, which has the role `drill`, restores a node's part of a backup. */
+  reportDrill(tag: string, node: string): void;
   /** Changes the backups of the jobs created at these times. No `ring` means the job's. */
   reportChanged(createdMs: number[], to: 'damaged' | 'intact' | 'removed', options?: { ring?: RingRecord }): void;
 }

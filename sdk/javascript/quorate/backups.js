@@ -5,12 +5,15 @@ import { wholeMs, words } from './sent.js';
 export const backupsOf = (host) => ({
   context() {
     // The ring keeps the contract's spelling, so that plugins in all languages store it alike.
-    const { ring = {}, 'has-approvals': hasApprovals = false } = JSON.parse(host.backupContext());
-    return { ring, hasApprovals };
+    const context = JSON.parse(host.backupContext());
+    const { ring = {}, 'has-approvals': hasApprovals = false, replication = {} } = context;
+    const lastDrilled = context['last-drilled'];
+    return { ring, hasApprovals, replication, ...(lastDrilled && { lastDrilled }) };
   },
   groupRings: (rings) => JSON.parse(host.groupRings(JSON.stringify(rings))),
   jobState: (job) => JSON.parse(host.jobState(words([job])[0])),
   reportMade: ({ complete }) => host.reportBackups(JSON.stringify({ event: 'made', complete })),
+  reportDrill: (tag, node) => host.reportBackups(JSON.stringify({ event: 'drill', tag, node })),
   reportChanged(createdMs, to, { ring } = {}) {
     host.reportBackups(JSON.stringify({ event: 'changed', backups: createdMs.map(wholeMs), ring, to }));
   },

@@ -26,6 +26,10 @@ class BackupContext:
     """The job's ring."""
     has_approvals: bool = False
     """A server runs the job, so removing the last complete backup should need an approval."""
+    last_drilled: str | None = None
+    """The node of the last drill that passed."""
+    replication: dict[str, dict[str, str]] = field(default_factory=dict)
+    """The replication map of each keyspace, as in CQL."""
 
 
 class BackupsHost(Protocol):
@@ -58,6 +62,10 @@ class Backups:
     def report_made(self, *, complete: bool) -> None:
         """Says that this job makes a backup. A complete one counts once all nodes are done."""
         self._host.report_backups(json.dumps({"event": "made", "complete": complete}))
+
+    def report_drill(self, tag: str, node: str) -> None:
+        """Says that this job, which has the role `drill`, restores a node's part of a backup."""
+        self._host.report_backups(json.dumps({"event": "drill", "tag": tag, "node": node}))
 
     def report_changed(
         self,

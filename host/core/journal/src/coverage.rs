@@ -10,13 +10,17 @@
 mod backup;
 mod backup_rings;
 mod cluster_history;
+mod drills;
 mod keyspace_repairs;
 mod known_backups;
+mod repair_cycles;
 mod repair_times;
 mod table_status;
 
 pub use backup::{BackupReports, ChangedBackups, CompleteBackup};
-pub use backup_rings::{group_rings, ring_record};
+pub use backup_rings::{backup_context, group_rings, ring_record};
 pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
+pub use drills::{Drill, DrillReader, Drills};
 pub use keyspace_repairs::KeyspaceRepairs;
+pub use repair_cycles::{RepairCycle, RepairCycles, SlowRepair};
 pub use table_status::{IgnoreReason, RepairState, TableStatus};

@@ -3,7 +3,7 @@ use super::{call_error, call_log::CallLog, node_access::NodeAccess, to_json};
 use quorate_contract::{BackupContext, BackupReport};
 use quorate_journal::{
     BackupCall, CallAnswer, CallRequest, JobCall, Record,
-    coverage::{group_rings, ring_record},
+    coverage::{backup_context, group_rings},
 };
 use quorate_ports::{BackupHistory, CallError, JobId};
 use serde_json::Value;
@@ -36,10 +36,14 @@ impl BackupCalls {
             || call_error("journal", "this job has no access to the cluster's history".to_owned());
         let history = self.history.as_deref().ok_or_else(missing);
         match call {
-            BackupCall::Context => to_json(BackupContext {
-                ring: ring_record(&topology),
-                has_approvals: history?.has_approvals(),
-            }),
+            BackupCall::Context => {
+                let history = history?;
+                let known = history.history(topology.identity()).await?;
+                to_json(BackupContext {
+                    last_drilled: known.and_then(|known| known.drills.last_passed?.node),
+                    ..backup_context(&topology, history.has_approvals())
+                })
+            }
             BackupCall::GroupRings(records) => {
                 let known = history?.history(topology.identity()).await?;
                 to_json(group_rings(&topology, known.as_ref(), records))

@@ -1,11 +1,42 @@
 //! Decides which stored backups are of one ring.
 use super::{backup::recorded_identity, cluster_history::ClusterHistory};
-use quorate_contract::{RingRecord, RingRecordMember};
-use quorate_ring::{MemberIdentity, RingIdentity, Topology};
+use quorate_contract::{BackupContext, RingRecord, RingRecordMember};
+use quorate_ring::{MemberIdentity, Replication, RingIdentity, Topology};
 use std::collections::BTreeMap;
 
 /// The nodes in a record. A few are enough, because the history knows those that have left.
 const RECORDED_MEMBERS: usize = 8;
+
+/// Returns the answer of `backups.context`.
+pub fn backup_context(topology: &Topology, has_approvals: bool) -> BackupContext {
+    let replication = topology.keyspaces.iter().filter_map(|keyspace| {
+        Some((keyspace.name.to_string(), replication_map(&keyspace.replication)?))
+    });
+    BackupContext {
+        ring: ring_record(topology),
+        has_approvals,
+        last_drilled: None,
+        replication: replication.collect(),
+    }
+}
+
+fn replication_map(replication: &Replication) -> Option<BTreeMap<String, String>> {
+    let mut map = BTreeMap::new();
+    let class = match replication {
+        Replication::NetworkTopology(factors) => {
+            map.extend(factors.iter().map(|(name, factor)| (name.to_string(), factor.to_string())));
+            "NetworkTopologyStrategy"
+        }
+        Replication::Simple(factor) => {
+            map.insert("replication_factor".to_owned(), factor.to_string());
+            "SimpleStrategy"
+        }
+        Replication::Everywhere => "EverywhereStrategy",
+        Replication::Local | Replication::Meta(_) => return None,
+    };
+    map.insert("class".to_owned(), class.to_owned());
+    Some(map)
+}
 
 /// Returns the record of a ring. It has the lowest host ids, so that successive records overlap.
 pub fn ring_record(topology: &Topology) -> RingRecord {

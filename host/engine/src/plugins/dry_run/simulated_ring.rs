@@ -1,8 +1,8 @@
 //! The ranges of a dry run's ring, and the repairs that its runs have added.
-use quorate_contract::{BackupContext, JobState};
+use quorate_contract::JobState;
 use quorate_journal::{
     BackupCall, CallError, NodeHost, RepairCall,
-    coverage::{group_rings, ring_record},
+    coverage::{backup_context, group_rings},
 };
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{PrimaryRanges, RepairProgress, StageNodes};
@@ -33,9 +33,7 @@ impl SimulatedRing {
     /// Answers as for a cluster without a history or other jobs.
     pub(super) fn answer_backups(&self, call: &BackupCall) -> Value {
         match call {
-            BackupCall::Context => {
-                json!(BackupContext { ring: ring_record(&self.topology), has_approvals: false })
-            }
+            BackupCall::Context => json!(backup_context(&self.topology, false)),
             BackupCall::GroupRings(records) => json!(group_rings(&self.topology, None, records)),
             BackupCall::JobState(_) => json!(JobState::Unknown),
             BackupCall::Report(_) => Value::Null,
