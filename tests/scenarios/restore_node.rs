@@ -1,7 +1,7 @@
 //! `restore-node` beside clients that count, and after a change of `gc_grace_seconds`.
 use crate::backup_store::create_store;
 use crate::procedure_helpers::{per_node, split_args};
-use crate::test_env::{TestEnv, wait_for_exit};
+use crate::test_env::{TestEnv, files_containing, wait_for_exit};
 use quorate_sim::{CqlSpec, NodetoolFault, SimRelease, SimSpec};
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ async fn old_data_never_overwrites_new_data() {
     let count = |amount| env.sim.add_to_counter("shop", "orders", amount).unwrap();
     let env_file = || env.conf_text(1, "cassandra-env.sh");
     let (mut total, original) = (30 + count(1000), env_file());
+    let row = env.order_rows()[1][0].clone();
     env.kill_node(1).await;
 
     env.sim.hold("repair");
@@ -47,6 +48,17 @@ async fn old_data_never_overwrites_new_data() {
     assert!(!served_unrepaired);
     assert_eq!(env_file(), original);
     assert_refused_past_gc_grace_or_unrepaired(&env, &flags).await;
+
+    for object in files_containing(&env.home.path().join("store"), &row) {
+        std::fs::remove_file(object).unwrap();
+    }
+    let flags = format!("{flags} --allow-old-backup");
+    let damaged = env.run_job("restore-node", &split_args(&flags)).await.code(1);
+    let job = damaged.assert_stdout("damaged SSTables in shop.orders").job_id();
+    env.run_cli(&["set", &job, "accept-incomplete=true"]).await.code(0);
+    let retry = env.run_cli(&["continue", &job, "--retry-failed"]).await;
+    retry.code(0).assert_stdout("the backup was incomplete");
+    assert!(env.sim.serves_clients(1));
     env.shutdown().await;
 }
 

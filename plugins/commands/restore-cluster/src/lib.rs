@@ -1,10 +1,12 @@
 //! The command `restore-cluster`: each empty host gets the tokens and the files of one node of a
-//! backup. No node serves clients until all have started.
+//! backup. No node serves clients until all have started, and damaged tables are repaired.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod incomplete;
 mod logins;
 mod pairing;
+mod repair;
 mod run;
 mod stages;
 
@@ -17,5 +19,11 @@ quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::FAILURE_DETECTOR, beans::SNITCH, beans::STORAGE_SERVICE],
+    optional_jmx: [
+        beans::FAILURE_DETECTOR,
+        beans::SNITCH,
+        beans::STORAGE_SERVICE,
+        beans::THREAD_POOLS,
+    ],
+    optional_jmx_change: beans::REPAIR_OPERATIONS,
 );

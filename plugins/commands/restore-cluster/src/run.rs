@@ -1,13 +1,21 @@
 //! Each stage's run.
-use crate::{logins::login_problem, pairing::part_of, stages::tag};
-use quorate_backup_store::{Backup, BackupState, NodeFiles, NodeSource, Part, Store, StoreOptions};
+use crate::{
+    incomplete::{OldNode, assess},
+    logins::login_problem,
+    repair::repair_damage,
+    stages::tag,
+};
+use quorate_backup_store::{
+    Backup, Damage, NodeFiles, NodeSource, Store, StoreOptions, chosen_tag,
+};
 use quorate_bootstrap::{BootstrapHost, join_order, new_cluster, prepare, restored};
 use quorate_lifecycle::Release;
 use quorate_membership::{machines, seeds};
 use quorate_node_data::Identity;
+use quorate_repair::embedded::SegmentHost;
 use quorate_sdk::{
-    Args, Backups, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure, Healthy,
-    Machines, Node, NodeFacts, Outcome, Stages,
+    Args, BackupReport, Backups, Condition, Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, Failure,
+    Healthy, Machines, Node, Outcome, Results, Stages,
 };
 
 const HEALTH_TIMEOUT_MS: u64 = 600_000;
@@ -15,14 +23,18 @@ const HEALTH_TIMEOUT_MS: u64 = 600_000;
 /// The stages after the creation of machines.
 #[derive(Clone, Copy, PartialEq, Eq, Stages)]
 enum RestoreStage {
+    Latest,
     Match,
+    Assess,
     Check,
     Install,
     Configure,
     Download,
+    Reassess,
     First,
     Join,
     Seeds,
+    Repair,
     Open,
     Verify,
 }
@@ -31,7 +43,7 @@ enum RestoreStage {
 ///
 /// # Errors
 /// The step that failed.
-pub fn run<H: BootstrapHost + Cql + Machines + Backups>(
+pub fn run<H: BootstrapHost + Cql + Machines + Backups + Results + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -41,12 +53,22 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups>(
     }
     let nodes = node.host().topology()?.nodes;
     let hosts = join_order(&nodes, &context.new_hosts);
+    let cluster = args.text("from-cluster")?.unwrap_or(&context.cluster);
+    let store = StoreOptions::require(args)?.open(node, cluster);
+    let tag = || chosen_tag(node, tag(args)?);
     match node.stage()? {
+        RestoreStage::Latest => store.choose_latest(&[]),
+        RestoreStage::Assess => assess(&store, &tag()?, "match"),
+        RestoreStage::Reassess => assess(&store, &tag()?, "download"),
+        RestoreStage::Repair => repair_damage(&store, args),
         RestoreStage::Check | RestoreStage::Install | RestoreStage::Configure => {
             // These steps also read flags that only `create` declares.
             new_cluster::prepare(node, &Args::new(context.arguments.clone()), &hosts)
         }
         RestoreStage::Seeds => {
+            if context.target_index == 0 {
+                node.host().report_backups(&BackupReport::Restored { tables: Vec::new() })?;
+            }
             seeds::update(node, args, &nodes, &seeds::Rule::Spread { per_dc: None })
         }
         RestoreStage::Open if context.left_out > 0 => Err(Failure::new(
@@ -56,13 +78,10 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups>(
         RestoreStage::Open => restored::open(node, args).map(|()| Outcome::done("serves clients")),
         RestoreStage::First | RestoreStage::Join => start(node, args),
         RestoreStage::Match | RestoreStage::Download | RestoreStage::Verify => {
-            let cluster = args.text("from-cluster")?.unwrap_or(&context.cluster);
-            let store = StoreOptions::require(args)?.open(node, cluster);
-            let backup = store.find(tag(args)?)?;
-            choose_part(&store, &backup, &hosts)
-                .and_then(|part| NodeSource::read(&store, &backup, part))
-                .and_then(|source| {
-                    HostRestore { node, args, store: &store, backup: &backup, source }.run()
+            let backup = store.find(&tag()?)?;
+            OldNode::find(&store, &backup, &hosts)
+                .and_then(|old| {
+                    HostRestore { node, args, store: &store, backup: &backup, old }.run()
                 })
                 .inspect_err(|failure| store.report_damage_after(failure))
         }
@@ -94,32 +113,18 @@ fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
     Ok(Outcome::done("started, closed to clients"))
 }
 
-fn choose_part<H: BootstrapHost>(
-    store: &Store<'_, H>,
-    backup: &Backup,
-    hosts: &[&NodeFacts],
-) -> Result<Part, Failure> {
-    if backup.state() != BackupState::Complete {
-        let (tag, state) = (&backup.start.tag, backup.state().word());
-        let why = format!(
-            "the backup {tag} is {state}: create a cluster, and use `quorate restore --stream`"
-        );
-        return Err(Failure::new("refused", why));
-    }
-    part_of(&store.node().facts().key, hosts, &store.parts(backup)?).cloned()
-}
-
 struct HostRestore<'a, H> {
     node: &'a Node<H>,
     args: &'a Args,
     store: &'a Store<'a, H>,
     backup: &'a Backup,
-    source: NodeSource,
+    old: OldNode,
 }
 
-impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
+impl<H: BootstrapHost + Cql + Results> HostRestore<'_, H> {
     fn run(&self) -> Result<Outcome, Failure> {
-        let (node, NodeSource { part, manifest, .. }) = (self.node, &self.source);
+        let (node, OldNode { address, source, .. }) = (self.node, &self.old);
+        let manifest = &source.manifest;
         if node.stage::<RestoreStage>()? == RestoreStage::Match {
             return self.check();
         }
@@ -129,10 +134,10 @@ impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
         if node.stage::<RestoreStage>()? == RestoreStage::Verify {
             self.verify(tokens)?;
             files.clean_up()?;
-            let (tag, old) = (&manifest.tag, &part.address);
-            return Ok(Outcome::done(format!("restored from {tag}, in place of {old}")));
+            let tag = &manifest.tag;
+            return Ok(Outcome::done(format!("restored from {tag}, in place of {address}")));
         }
-        self.source.check_release(&restored::check_stopped(node, &own)?)?;
+        source.check_release(&restored::check_stopped(node, &own)?)?;
         if self.args.flag("keep-config")? {
             self.check_settings()?;
         }
@@ -142,12 +147,25 @@ impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
         restored::check_settings(node, &own, manifest.partitioner.as_deref(), mode)?;
         // A --config-script may have named other directories.
         restored::create_directories(node, &own)?;
-        files.download(self.store, &self.source, false)?;
-        Ok(Outcome::done(format!("has the files of {}", part.address)))
+        if self.old.damage.is_total {
+            files.download_schema(self.store, self.backup, source)?;
+            self.save(Damage::total())?;
+            return Ok(Outcome::done(format!("has the schema, and the tokens of {address}")));
+        }
+        self.save(files.download_remains(self.store, self.backup, source, false)?)?;
+        Ok(Outcome::done(format!("has the files of {address}")))
+    }
+
+    /// Hands the damage to the next stage, which sees that of all hosts.
+    fn save(&self, damage: Damage) -> Result<(), Failure> {
+        if !damage.is_empty() {
+            self.node.warn(&damage.describe(&self.old.address));
+        }
+        Damage::save(self.node, [(self.old.address.clone(), damage)].into())
     }
 
     fn check_settings(&self) -> Result<(), Failure> {
-        let manifest = &self.source.manifest;
+        let manifest = &self.old.source.manifest;
         let (partitioner, mode) =
             (manifest.partitioner.as_deref(), manifest.storage_mode.as_deref());
         let count = manifest.origin.identity.tokens.len();
@@ -156,13 +174,14 @@ impl<H: BootstrapHost + Cql> HostRestore<'_, H> {
 
     /// Makes the checks that precede every change of the host.
     fn check(&self) -> Result<Outcome, Failure> {
-        let NodeSource { part, manifest, .. } = &self.source;
+        let NodeSource { part, manifest, .. } = &self.old.source;
         let wanted = self.args.text("cassandra-version")?.unwrap_or(&part.release);
-        self.source.check_release(&Release::parse(wanted)?)?;
+        self.old.source.check_release(&Release::parse(wanted)?)?;
         self.check_settings()?;
+        self.save(self.old.damage.clone())?;
         match login_problem(manifest, self.args)? {
             Some(why) => Err(Failure::new("refused", format!("the backup's cluster {why}"))),
-            None => Ok(Outcome::done(format!("takes the place of {}", part.address))),
+            None => Ok(Outcome::done(format!("takes the place of {}", self.old.address))),
         }
     }
 

@@ -1,11 +1,12 @@
 //! The arguments and the stages of `restore-cluster`.
-use quorate_backup_store::StoreOptions;
+use quorate_backup_store::{Acceptance, LATEST_STAGE, StoreOptions, plan_latest};
 use quorate_bootstrap::{join_order, new_cluster, new_dc, prepare};
 use quorate_lifecycle::check_tag;
 use quorate_membership::{
     machines::{self, Placement},
     nodes::select,
 };
+use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
@@ -22,11 +23,13 @@ pub fn manifest() -> Manifest {
     let mut arguments = vec![
         required("name", "Name under which the cluster is saved, for --cluster")
             .with_role(ArgumentRole::SavedName),
-        required("tag", "Tag of the backup; see `quorate backups list`")
+        required("tag", "Tag of the backup, or latest; see `quorate backups list`")
             .with_value_name("TAG")
             .with_role(ArgumentRole::Identifier),
     ];
     arguments.extend(StoreOptions::arguments("off"));
+    arguments.push(StoreOptions::key_argument());
+    arguments.extend(Acceptance::arguments());
     let [_, set] = new_dc::arguments();
     arguments.extend([
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
@@ -41,8 +44,9 @@ pub fn manifest() -> Manifest {
         machines::new_machines_flag(),
     ]);
     arguments.extend(prepare::arguments());
-    let own = ["match", "download", "first", "seeds", "open", "verify"];
-    let shared = [machines::CREATE, "check", "install", "configure"];
+    let own =
+        ["match", "assess", "download", "reassess", "first", "seeds", "repair", "open", "verify"];
+    let shared = [machines::CREATE, LATEST_STAGE, "check", "install", "configure"];
     let summary = "Restore a whole cluster onto empty hosts";
     Manifest {
         arguments,
@@ -54,7 +58,9 @@ pub fn manifest() -> Manifest {
         permissions: vec![
             Permission::ChangeRing,
             Permission::DefaultLogin,
+            Permission::RemoteSecrets,
             Permission::ReportBackups,
+            Permission::ReportRepairs,
         ],
         help: help(),
         roles: Some(Vec::new()),
@@ -103,13 +109,24 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         ..on(name, summary, nodes)
     };
     let all = select(hosts.iter().copied());
+    let mut checks = vec![
+        on("match", "Choose a node of the backup for each host", &hosts),
+        Stage { once: true, ..on("assess", "Check that each range has a whole copy", &hosts) },
+    ];
+    plan_latest(&args, &mut checks)?;
     let mut stages = Vec::from_iter(machines::create_stage(&args, &all)?);
-    stages.push(on("match", "Choose a node of the backup for each host", &hosts));
+    stages.extend(checks);
     stages.extend(new_cluster::stages(&args, &all)?);
+    let unstarted = |name, summary| Stage {
+        if_stopped: Some("no node was started; the download is in .quorate-restore-JOB".into()),
+        ..on(name, summary, &hosts)
+    };
+    let download = unstarted("download", "Download and verify the files, and set the tokens");
     stages.extend([
+        Transfer::unlimited_stage(context, download)?,
         Stage {
-            if_stopped: Some("no node was started; the download is in .quorate-restore-JOB".into()),
-            ..on("download", "Download and verify the files, and set the tokens", &hosts)
+            once: true,
+            ..unstarted("reassess", "Check the damage that the download has found")
         },
         Stage {
             cluster_change: Some(ClusterChange::Create),
@@ -126,6 +143,12 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         },
         Stage { refresh: true, ..closed("seeds", "Give each rack a seed", &hosts) },
         Stage {
+            refresh: true,
+            claims: true,
+            all_ranges: true,
+            ..closed("repair", "Repair what the backup lacked, closed to clients", &hosts)
+        },
+        Stage {
             if_stopped: Some("some nodes may serve no clients: continue the job".into()),
             ..closed("open", "Open the nodes to clients", &hosts)
         },
@@ -139,6 +162,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             ..on("verify", "Check each node's health and tokens", &hosts)
         },
     ]);
-    stages.retain(|stage| hosts.len() != 1 || !["join", "seeds"].contains(&stage.name.as_str()));
+    stages.retain(|stage| {
+        hosts.len() != 1 || !["join", "seeds", "repair"].contains(&stage.name.as_str())
+    });
     Ok(PlanDocument { stages })
 }

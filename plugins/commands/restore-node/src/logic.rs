@@ -1,21 +1,24 @@
 //! Runs the stages of `restore-node`.
 use crate::{
     age::BackupAge,
-    counters,
+    counters, damage,
     host::RestoreHost,
     live_schema::{self, LiveSchema},
     only_replica::describe_loss,
     rejoin, settings,
     stages::tag,
 };
-use quorate_backup_store::{NodeFiles, NodeSource, Store, StoreOptions};
+use quorate_backup_store::{
+    Backup, Damage, LATEST_STAGE, NodeFiles, NodeSource, Store, StoreOptions, with_chosen_tag,
+};
 use quorate_bootstrap::{Installation, keep_out_on_retry, restored, stays_out};
 use quorate_lifecycle::{DirectorySettings, Paths, StartLimit, StartLimits};
-use quorate_membership::{counters::find_missing_replica, start_block};
-use quorate_node_data::predecessors;
+use quorate_membership::{counters::find_missing_replica, repair::REPAIRED, start_block};
+use quorate_node_data::{Transfer, predecessors};
 use quorate_repair::embedded::forget_segments;
 use quorate_sdk::{
-    Args, Backups, Condition, Failure, Host, Node, Outcome, ResultNote, STAYS_OUT, Stages,
+    Args, BackupReport, Backups, Condition, Failure, Host, Node, Outcome, ResultNote, Results,
+    STAYS_OUT, Stages,
 };
 use quorate_service::Service;
 
@@ -33,7 +36,14 @@ enum RestoreStage {
 ///
 /// # Errors
 /// The step that failed. No stage before `install` changes the node's data.
-pub fn run<H: RestoreHost + Backups>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: RestoreHost + Backups + Results>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
+    if node.context().stage == LATEST_STAGE {
+        return StoreOptions::require(args)?.open(node, &node.context().cluster).choose_latest(&[]);
+    }
+    let args = &with_chosen_tag(node, args)?;
     let result = run_stage(node, args);
     match node.stage()? {
         RestoreStage::Install => result.map_err(|failure| match failure.code.as_str() {
@@ -58,7 +68,10 @@ fn confirm_stopped(node: &Node<impl Host>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+fn run_stage<H: RestoreHost + Backups + Results>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     // In a retry, the job itself may have started the node.
     if node.stage() == Ok(RestoreStage::Install) && node.context().attempt == 1 {
         confirm_stopped(node)?;
@@ -70,8 +83,12 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     let restore = NodeRestore { node, args, own, files, store: &store };
     match node.stage()? {
         RestoreStage::Preview | RestoreStage::Check => {
-            let source = own_source(&store, args)?;
+            let (backup, source) = own_source(&store, args)?;
             restore.check(&source)?;
+            damage::check(node, args, &source, &store.known_damage(&backup, &source.part)?)?;
+            if node.stage() == Ok(RestoreStage::Preview) {
+                Transfer::announce(node, source.part.files.bytes);
+            }
             if let Some(loss) =
                 describe_loss(node.host(), source.manifest.authenticator.as_deref())?
             {
@@ -82,8 +99,16 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
         }
         RestoreStage::Download => {
             restored::create_directories(node, &restore.own)?;
-            restore.files.download(&store, &own_source(&store, args)?, true)?;
-            Ok(Outcome::done("all checksums match"))
+            let (backup, source) = own_source(&store, args)?;
+            let found = restore.files.download_remains(&store, &backup, &source, true)?;
+            if found.is_empty() {
+                return Ok(Outcome::done("all checksums match"));
+            }
+            store.report_damage(&[]);
+            damage::check(node, args, &source, &found)?;
+            let summary = format!("left out SSTables of {found}");
+            Damage::save(node, [(source.part.address, found)].into())?;
+            Ok(Outcome::done(summary))
         }
         RestoreStage::Install => restore.install(),
         RestoreStage::Clear => {
@@ -94,7 +119,10 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
 }
 
 /// The part has the node's `system.local`, so it must have the node's host id.
-fn own_source<H: RestoreHost>(store: &Store<'_, H>, args: &Args) -> Result<NodeSource, Failure> {
+fn own_source<H: RestoreHost>(
+    store: &Store<'_, H>,
+    args: &Args,
+) -> Result<(Backup, NodeSource), Failure> {
     let tag = tag(args)?;
     let backup = store.find(tag)?;
     let host_id = store.node().facts().host_id.as_deref().unwrap_or_default();
@@ -105,7 +133,7 @@ fn own_source<H: RestoreHost>(store: &Store<'_, H>, args: &Args) -> Result<NodeS
         );
         return Err(Failure::new("refused", why));
     };
-    NodeSource::read(store, &backup, part)
+    NodeSource::read(store, &backup, part).map(|source| (backup, source))
 }
 
 struct NodeRestore<'a, H> {
@@ -116,7 +144,7 @@ struct NodeRestore<'a, H> {
     store: &'a Store<'a, H>,
 }
 
-impl<H: RestoreHost> NodeRestore<'_, H> {
+impl<H: RestoreHost + Backups + Results> NodeRestore<'_, H> {
     fn check(&self, source: &NodeSource) -> Result<(), Failure> {
         source.check_release(&restored::check_stopped(self.node, &self.own)?)?;
         if self.own.yaml.has(start_block::KEY) {
@@ -201,12 +229,19 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         age.check(self.node, live)
     }
 
+    /// A replica may have gone down since the download.
+    fn check_damage(&self, source: &NodeSource) -> Result<(), Failure> {
+        let found = Damage::of_stage(self.node, "download")?;
+        found.values().try_for_each(|found| damage::check(self.node, self.args, source, found))
+    }
+
     fn install(&self) -> Result<Outcome, Failure> {
         let (node, own, repairs) = (self.node, &self.own, !self.args.flag("no-repair")?);
         let (limits, mut is_checked) = (StartLimits::new(node, &own.paths), false);
         let source = self.files.place(|source| {
             // The job may have stood before this stage for days.
             self.check(source)?;
+            self.check_damage(source)?;
             is_checked = true;
             forget_segments(node)?;
             restored::block_start(node, own)?;
@@ -220,6 +255,9 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         })?;
         if let Some(loss) = describe_loss(node.host(), source.manifest.authenticator.as_deref())? {
             node.note(ResultNote::partial(loss));
+        }
+        if !is_checked {
+            self.check_damage(&source)?;
         }
         let is_stopped = is_checked || !own.is_running(node)?;
         if !is_checked && (is_stopped || limits.has(StartLimit::NoJoin)?) {
@@ -237,6 +275,10 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             false => rejoin::without_repair(node, self.args, own),
         };
         let repaired = repaired.map_err(|failure| stays_out(node, failure))?;
+        // A repair of all ranges makes up for the old data, so the ring's repairs still count.
+        if repaired != REPAIRED {
+            node.host().report_backups(&BackupReport::Restored { tables: Vec::new() })?;
+        }
         Ok(Outcome::done(format!("started from the backup; {repaired}")))
     }
 }

@@ -1,6 +1,7 @@
 //! The arguments and the stages of `restore-node`.
-use quorate_backup_store::StoreOptions;
+use quorate_backup_store::{Acceptance, LATEST_STAGE, StoreOptions, plan_latest};
 use quorate_lifecycle::{Paths, check_repairable, check_tag};
+use quorate_node_data::Transfer;
 use quorate_repair::embedded;
 use quorate_sdk::{
     Args, Argument,
@@ -12,11 +13,13 @@ use quorate_service::Service;
 
 /// Returns the manifest of `restore-node`.
 pub fn manifest() -> Manifest {
-    let tag = argument("tag", Text, "Tag of the backup; see `quorate backups list`")
+    let tag = argument("tag", Text, "Tag of the backup, or latest; see `quorate backups list`")
         .with_value_name("TAG")
         .with_role(ArgumentRole::Identifier);
     let mut arguments = vec![Argument { required: true, ..tag }];
     arguments.extend(StoreOptions::arguments("off"));
+    arguments.push(StoreOptions::key_argument());
+    arguments.extend(Acceptance::arguments());
     let risky = |name, help| Argument { needs_approval: true, ..argument(name, Flag, help) };
     arguments.extend([
         risky("allow-old-backup", "Accept a backup older than gc_grace_seconds"),
@@ -29,11 +32,15 @@ pub fn manifest() -> Manifest {
     let summary = "Restore all data of one stopped node, and start it";
     Manifest {
         arguments,
-        dry_run_stages: vec!["preview".into()],
-        lighter_stages: ["check", "download", "clear"].map(Into::into).into(),
+        dry_run_stages: vec![LATEST_STAGE.into(), "preview".into()],
+        lighter_stages: [LATEST_STAGE, "check", "download", "clear"].map(Into::into).into(),
         optional_cql: true,
         programs: vec!["service".into()],
-        permissions: vec![Permission::ReportBackups, Permission::ReportRepairs],
+        permissions: vec![
+            Permission::RemoteSecrets,
+            Permission::ReportBackups,
+            Permission::ReportRepairs,
+        ],
         help: help(),
         roles: Some(vec![quorate_sdk::CommandRole::Irreversible]),
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
@@ -104,15 +111,17 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     };
     // A preview differs only in that it does not record the damage that it finds.
     let first = if context.dry_run { "preview" } else { "check" };
-    let stages = vec![
+    let download = Stage::at_once("download", "Download and verify the files");
+    let mut stages = vec![
         Stage {
             all_ranges: true,
             ..Stage::at_once(first, "Check that the backup is this node's, and recent enough")
         },
-        Stage::at_once("download", "Download and verify the files"),
+        Transfer::unlimited_stage(context, Stage { all_ranges: true, ..download })?,
         install,
         Stage::at_once("clear", "Remove the job's directories"),
     ];
+    plan_latest(&args, &mut stages)?;
     Ok(PlanDocument { stages })
 }
 

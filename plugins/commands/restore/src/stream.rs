@@ -1,6 +1,7 @@
 //! `restore --stream`: the targets divide the parts of a backup among themselves, and stream each
 //! row to the nodes that own its token now.
 use crate::{
+    bulk_load::BulkLoader,
     compatibility::check_partitioner,
     formats::SstableReader,
     preview, schema,
@@ -9,14 +10,17 @@ use crate::{
     stream_options::StreamOptions,
     table_schema::SaiIndex,
 };
-use quorate_backup_store::{Backup, DOWNLOAD_SCRIPT, Part, Store};
-use quorate_lifecycle::{DirectorySettings, Line, Paths, Release};
-use quorate_membership::endpoint::Endpoint;
-use quorate_node_data::{answer, step};
-use quorate_sdk::{
-    Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool, Outcome, Replicas,
-    ResultNote, Script, Stages,
+use quorate_backup_store::{
+    Acceptance, Backup, DOWNLOAD_SCRIPT, Damage, Part, Store, keyspace_of, needs_replicas,
 };
+use quorate_lifecycle::{DirectorySettings, Paths, Release};
+use quorate_membership::endpoint::Endpoint;
+use quorate_node_data::{Transfer, answer, step};
+use quorate_sdk::{
+    BackupReport, Backups, Call, Cql, CqlChange, Failure, Files, Host, NODETOOL_CALL, Nodetool,
+    Outcome, Replicas, ResultNote, Results, Script, Stages, Tunables,
+};
+use std::collections::BTreeMap;
 
 /// Cassandra's own keyspaces, except that of the roles.
 const INTERNAL_KEYSPACES: &str = "system(_schema|_distributed|_traces|_cluster_metadata|_accord)?";
@@ -40,7 +44,10 @@ pub(crate) struct StreamRestore<'a, H> {
     pub(crate) settings: DirectorySettings,
 }
 
-impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRestore<'_, H> {
+impl<H> StreamRestore<'_, H>
+where
+    H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange + Backups + Results + Tunables,
+{
     pub(crate) fn run(&self) -> Result<Outcome, Failure> {
         let context = self.store.node().context();
         if context.stage == "clear" {
@@ -55,24 +62,80 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
             if context.target_index == 0 {
                 let backup = self.store.find(self.options.tag)?;
                 schema::create_indexes(self.store, &backup, &self.options.transfer)?;
+                self.assess(&backup, "load")?;
             }
             return Ok(Outcome::done(format!("streamed {} into the ring", self.options.tag)));
         }
         let backup = self.store.find(self.options.tag)?;
         if context.stage == "schema" {
+            self.assess(&backup, "check")?;
             return schema::create_missing(self.store, &backup, &self.options.transfer);
         }
-        let parts = self.store.share_of(self.parts(&backup)?);
+        let (node, mut parts, mut damage) = (self.store.node(), Vec::new(), BTreeMap::new());
+        for part in self.store.share_of(self.parts(&backup)?) {
+            let mut known = self.store.known_damage(&backup, &part)?.within(&self.names());
+            known.tables.retain(|name| self.may_load(name));
+            self.accept(&part, &known)?;
+            parts.extend((!known.is_total).then(|| part.clone()));
+            damage.insert(part.address, known);
+        }
+        Damage::save(node, damage.clone())?;
         if parts.is_empty() {
             return Ok(Outcome::done("the other nodes load all parts of the backup"));
         }
-        match self.store.node().stage()? {
+        match node.stage()? {
             ShareStage::Preview | ShareStage::Check => self.check(&parts),
             ShareStage::Tables => {
                 self.check_tables().and_then(|()| self.check_schemas(&backup, &parts[0]))
             }
-            ShareStage::Load => self.load(&parts),
+            ShareStage::Load => self.load(&backup, &parts, damage),
         }
+    }
+
+    /// Returns the keyspaces and tables to load; none for all.
+    fn names(&self) -> Vec<String> {
+        let mut names = self.options.transfer.names().to_vec();
+        if self.stream.has_roles && !names.is_empty() {
+            names.push(ROLES.into());
+        }
+        names
+    }
+
+    /// Returns `false` for those of Cassandra's own tables that the job leaves out by default.
+    fn may_load(&self, name: &str) -> bool {
+        let is_asked = self.stream.has_roles || !self.options.transfer.names().is_empty();
+        needs_replicas(name) && (is_asked || keyspace_of(name) != ROLES)
+    }
+
+    fn accept(&self, part: &Part, damage: &Damage) -> Result<(), Failure> {
+        if damage.is_empty() {
+            return Ok(());
+        }
+        let node = self.store.node();
+        Acceptance::read(node)?.require(node, &damage.describe(&part.address))
+    }
+
+    /// Judges the damage that the runs of `stage` have found. The rows of missing nodes need no
+    /// `--accept-loss`, because `--accept-incomplete` and `--source-dc` give those up.
+    fn assess(&self, backup: &Backup, stage: &str) -> Result<(), Failure> {
+        let node = self.store.node();
+        let mut damage = Damage::of_stage(node, stage)?;
+        let has_all_nodes =
+            backup.finish.as_ref().is_some_and(|end| end.nodes >= backup.start.members);
+        if damage.is_empty() && (has_all_nodes || stage == "load") {
+            return Ok(());
+        }
+        if let Some(name) = self.stream.source_dc {
+            let unused =
+                self.store.parts(backup)?.into_iter().filter(|part| part.data_center != name);
+            damage.extend(unused.map(|part| (part.address, Damage::total())));
+        }
+        let losses = self.store.judge(backup, &damage, &self.names())?.into_iter();
+        let (missing, damaged): (Vec<_>, Vec<_>) = losses
+            .filter(|loss| self.may_load(&loss.name))
+            .partition(|loss| loss.is_of_missing_nodes);
+        Acceptance::report(node, &missing);
+        Acceptance::read(node)?.check_losses(node, &damaged)
     }
 
     fn step(&self, name: &str, part: Option<&Part>) -> Result<Call<'_>, Failure> {
@@ -94,29 +157,23 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         let bin = self.paths.home.as_ref().map_or("/usr/bin".into(), |home| format!("{home}/bin"));
         Ok(call
             .env("RESTORE", format!("restore-{}", node.context().job))
-            .env("LOADER", self.loader()?)
+            .env("NO_PROGRESS", "yes")
             .env("CASSANDRA_BIN", bin)
             .env("YAML", &self.paths.yaml)
             .env("ADDRESS", self.settings.client_address()?.unwrap_or(&own_address)))
     }
 
-    /// sstableloader takes a password only on its command line, where other users could read it.
-    /// Cassandra has the same loader built in, and that needs no CQL connection.
-    fn loader(&self) -> Result<&str, Failure> {
-        let is_open = self.settings.is_open_to_clients()?;
-        let loader = self.stream.loader.unwrap_or(if is_open { "sstableloader" } else { "jmx" });
-        let is_old = Release::of(self.store.node().facts()).is_ok_and(|it| it.line() < Line(4, 0));
-        if loader == "jmx" && is_old {
-            let why = "before Cassandra 4.0, put a wrapper named sstableloader that adds the login \
-                       on the nodes' PATH, and use --loader sstableloader";
-            return Err(Failure::new("refused", why));
-        }
-        Ok(loader)
+    fn loader(&self) -> Result<BulkLoader<'_, H>, Failure> {
+        BulkLoader::choose(
+            self.store.node(),
+            self.stream.loader,
+            self.settings.is_open_to_clients()?,
+        )
     }
 
     /// Returns the parts that the job loads.
     fn parts(&self, backup: &Backup) -> Result<Vec<Part>, Failure> {
-        let StreamOptions { source_dc, accepts_incomplete, .. } = *self.stream;
+        let source_dc = self.stream.source_dc;
         let (tag, mut parts) = (self.options.tag, self.store.parts(backup)?);
         parts.retain(|part| source_dc.is_none_or(|name| part.data_center == name));
         let expected = match source_dc {
@@ -128,7 +185,9 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         let why = match source_dc {
             Some(name) if parts.is_empty() => format!("has no node of the data center {name}"),
             None if parts.is_empty() => "has no finished node".into(),
-            _ if parts.len() >= expected || accepts_incomplete => {
+            _ if parts.len() >= expected
+                || Acceptance::read(self.store.node())?.accepts_incomplete() =>
+            {
                 let (count, all) = (parts.len(), backup.start.members as usize);
                 if count < all {
                     let text = format!("has the data of only {count} of the backup's {all} nodes");
@@ -146,15 +205,12 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
     }
 
     fn check(&self, parts: &[Part]) -> Result<Outcome, Failure> {
-        let names = self.options.transfer.names();
-        let mut names = Vec::from_iter(names.iter().map(|name| name.replace('.', "/")));
+        self.loader()?;
+        let names = Vec::from_iter(self.names().iter().map(|name| name.replace('.', "/")));
         let (wanted, unwanted) = match (names.is_empty(), self.stream.has_roles) {
             (true, true) => (".".into(), format!("^{INTERNAL_KEYSPACES}/")),
             (true, false) => (".".into(), format!("^({INTERNAL_KEYSPACES}|{ROLES})/")),
-            (false, has_roles) => {
-                names.extend(has_roles.then(|| ROLES.into()));
-                (format!("^({})/", names.join("|")), "^$".into())
-            }
+            (false, _) => (format!("^({})/", names.join("|")), "^$".into()),
         };
         let release = Release::of(self.store.node().facts())?;
         let reader = match release.has_storage_mode() {
@@ -183,6 +239,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
             outputs.extend([output.as_str(), "\n"]);
         }
         if is_preview {
+            Transfer::announce_sizes(self.store.node(), &outputs);
             return Ok(Outcome::done(quorate_membership::text::sizes(&outputs)));
         }
         Ok(Outcome::done(format!("will load the data of {}", addresses(parts))))
@@ -197,7 +254,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
     }
 
     fn check_tables(&self) -> Result<(), Failure> {
-        self.step("check_tables", None)?.check().map(drop)
+        self.step("check_tables", None)?.env("LOADER", self.loader()?.name()).check().map(drop)
     }
 
     fn check_schemas(&self, backup: &Backup, part: &Part) -> Result<Outcome, Failure> {
@@ -224,7 +281,7 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
     /// Dropping an index fails its queries, so the operator must choose.
     fn check_indexes(&self, blocking: &[(String, SaiIndex)]) -> Result<(), Failure> {
         if blocking.is_empty()
-            || (self.loader()? == "jmx" && !self.settings.streams_entire_sstables()?)
+            || (self.loader()?.name() == "jmx" && !self.settings.streams_entire_sstables()?)
         {
             return Ok(());
         }
@@ -243,19 +300,59 @@ impl<H: Host + Nodetool + Script + Files + Replicas + Cql + CqlChange> StreamRes
         Err(Failure::new("refused", message))
     }
 
-    fn load(&self, parts: &[Part]) -> Result<Outcome, Failure> {
+    fn load(
+        &self,
+        backup: &Backup,
+        parts: &[Part],
+        mut damage: BTreeMap<String, Damage>,
+    ) -> Result<Outcome, Failure> {
         // The job may have stood before this stage for days.
         self.check_tables()?;
+        let (node, loader) = (self.store.node(), self.loader()?);
+        let restored = BackupReport::Restored { tables: self.names() };
+        node.host().report_backups(&restored)?;
         for (done, part) in (0..).zip(parts) {
             let text = format!("streaming the data of {}", part.address);
-            self.store.node().progress_of(&text, done, parts.len() as u64);
-            self.step("stream_part", Some(part))?.titled(text).check()?;
+            node.progress_of(&text, done, parts.len() as u64);
+            damage.insert(part.address.clone(), self.load_part(backup, part, &loader)?);
         }
+        // A repair that ran beside the load must not count either.
+        node.host().report_backups(&restored)?;
+        Damage::save(node, damage)?;
         Ok(Outcome::done(format!(
             "streamed the data of {} with {}",
             addresses(parts),
-            self.loader()?
+            loader.name()
         )))
+    }
+
+    /// Downloads and streams one batch of tables after the other, so the disk needs room for only
+    /// one. Returns what this and earlier attempts have left out.
+    fn load_part(
+        &self,
+        backup: &Backup,
+        part: &Part,
+        loader: &BulkLoader<'_, H>,
+    ) -> Result<Damage, Failure> {
+        let step = |name: &str| self.step(name, Some(part));
+        loop {
+            Damage::expect_in(backup, step("download_batch")?).check()?;
+            let batch = self.store.document(step("read_batch")?)?;
+            let found = Damage::from_report(self.store.node(), &batch);
+            if !found.is_empty() {
+                self.store.report_damage(&[]);
+            }
+            self.accept(part, &found)?;
+            let directories = batch.lines().filter_map(|line| line.strip_prefix("load "));
+            loader.load(&Vec::from_iter(directories.map(String::from)), |program, rest| {
+                let call = step("stream_directories")?.env("LOADER", program);
+                call.stdin(rest.join("\n") + "\n").check().map(drop)
+            })?;
+            let state = self.store.document(step("finish_batch")?)?;
+            if !state.starts_with("more\n") {
+                return Ok(Damage::parse(&state));
+            }
+        }
     }
 }
 

@@ -15,9 +15,15 @@ choose_sstables() {
     # The loaders send no index files.
     awk '$3 ~ ENVIRON["WANTED"] && $3 !~ ENVIRON["UNWANTED"] && $3 ~ /-/ && $3 !~ /\/\.|-SAI\+|-SI_/' \
         "$scratch/entries" >"$work/$PART.txt"
-    need_room "$1" "$(awk '{ split($3, name, "/"); size = bytes[name[1] "/" name[2]] += $2 }
-        size > most { most = size } END { printf "%.0f", most / 1024 }' "$work/$PART.txt")"
+    table_sizes >"$scratch/sizes"
+    need_room "$1" "$(awk '$2 > most { most = $2 } END { printf "%.0f", most / 1024 }' "$scratch/sizes")"
     cut -d ' ' -f 3 "$work/$PART.txt" | versions
+}
+
+# Prints `KEYSPACE/TABLE BYTES` for the part's tables to load.
+table_sizes() {
+    awk '{ split($3, name, "/"); bytes[name[1] "/" name[2]] += $2 }
+        END { for (table in bytes) printf "%s %.0f\n", table, bytes[table] }' "$work/$PART.txt" | sort
 }
 
 tables_of() { cut -d ' ' -f 3 "$@" | cut -d / -f 1,2 | sort -u; }
@@ -35,7 +41,7 @@ download_schemas() {
     without_table_ids <"$scratch/part/objects.txt" |
         awk 'FILENAME == ARGV[1] { chosen[$0 "/schema.cql"] = 1; next } $3 in chosen' \
             "$work/tables" - >"$scratch/schemas"
-    [ ! -s "$scratch/schemas" ] || download_files "$scratch/schemas" "$work/data"
+    [ ! -s "$scratch/schemas" ] || download_remains "$scratch/schemas" "$work/data"
     sed 's|/.*||; s|^|keyspace |' "$work/tables" | sort -u
 }
 
@@ -82,30 +88,67 @@ report_download() {
     done
 }
 
-# Downloads and streams one table after the other, so the disk needs room for only one.
-stream_part() {
+# Chooses the next tables: one of any size, or as many as fit into a quarter of the free space, up
+# to 4 GiB or a sixteenth of the part. So the number of steps does not grow with that of the tables.
+choose_batch() {
+    : >>"$work/streamed"
+    limit=$(awk '{ bytes += $2 } END { printf "%.0f", (bytes > 2 ^ 36 ? bytes / 16 : 2 ^ 32) }' "$work/$PART.txt")
+    table_sizes | awk -v limit="$limit" -v free="$(free_kibibytes "$1")" '
+        FILENAME == ARGV[1] { streamed[$0] = 1; next }
+        (ENVIRON["PART"] " " $1) in streamed { next }
+        !count++ || bytes + $2 <= limit + 0 && bytes + $2 <= free * 256 { bytes += $2; print $1 }' \
+        "$work/streamed" - >"$work/$PART.new"
+    mv "$work/$PART.new" "$work/$PART.batch"
+}
+
+# Downloads the next batch, or the one that an earlier attempt has not finished.
+download_batch() {
     open_store
-    data=$1
+    [ -f "$work/$PART.batch" ] || choose_batch "$1"
+    awk 'FILENAME == ARGV[1] { batch[$0] = 1; next }
+        { split($3, name, "/") } (name[1] "/" name[2]) in batch' "$work/$PART.batch" "$work/$PART.txt" >"$scratch/batch"
+    report_download "$(sed 1q "$work/$PART.batch")" 2>/dev/null &
+    reporter=$!
+    download_remains "$scratch/batch" "$work/$PART"
+    kill -9 "$reporter"
+    wait "$reporter" 2>/dev/null || :
+    give "$1" -R "$work/$PART"
+    chmod -R u+rwX,go-w "$work/$PART"
+    {
+        awk '!seen[$1, $2]++' "$scratch/left-out"
+        tables_of "$scratch/kept" | BASE=$work/$PART/ awk '{ print "load", ENVIRON["BASE"] $0 }'
+    } >"$work/$PART.report"
+}
+
+# Hands over what the batch lacks, and a line `load DIRECTORY` for each of its tables with rows.
+read_batch() { hand_over "$work/$PART.report"; }
+
+# Reads directories, and streams each with a program.
+stream_directories() {
+    open_store
     shift
     [ "$LOADER" = jmx ] || find_sstableloader
-    : >>"$work/streamed"
-    for table in $(tables_of "$work/$PART.txt"); do
-        ! grep -qxF "$PART $table" "$work/streamed" || continue
-        grep -F " $table/" "$work/$PART.txt" >"$scratch/table"
-        report_download "$table" 2>/dev/null &
-        reporter=$!
-        download_files "$scratch/table" "$work/$PART"
-        kill -9 "$reporter"
-        wait "$reporter" 2>/dev/null || :
+    while IFS= read -r path; do
+        table=${path#"$work/$PART/"}
         echo "streaming $table"
-        give "$data" -R "$work/$PART"
-        chmod -R u+rwX,go-w "$work/$PART"
-        if ! load_directory "$work/$PART/$table" "$@"; then
+        if ! load_directory "$path" "$@"; then
             cat "$scratch/output" >&2
             why=$(grep -m 1 -E 'Exception|rror|^Skipping' "$scratch/output" || tail -n 1 "$scratch/output")
             fail "cannot stream $table (are all replicas up? see system.log): $(printf %.300s "$why")"
         fi
-        echo "$PART $table" >>"$work/streamed"
-        rm -rf "${work:?}/$PART" "$work/$PART.objects"
     done
+}
+
+# Notes the batch as loaded. Hands over what all batches have lost, and `more` if tables remain.
+finish_batch() {
+    if [ -f "$work/$PART.batch" ]; then
+        sed -n '/^lost /p' "$work/$PART.report" >>"$work/$PART.lost"
+        sed "s/^/$PART /" "$work/$PART.batch" >>"$work/streamed"
+        rm "$work/$PART.batch"
+    fi
+    rm -rf "${work:?}/$PART" "$work/$PART.objects"
+    table_sizes | awk 'FILENAME == ARGV[1] { streamed[$0] = 1; next }
+        !((ENVIRON["PART"] " " $1) in streamed) && !count++ { print "more" }' "$work/streamed" - |
+        cat - "$work/$PART.lost" >"$work/$PART.report"
+    read_batch
 }

@@ -5,7 +5,6 @@ use quorate_sdk::{Args, Failure};
 pub(crate) struct StreamOptions<'a> {
     pub(crate) has_roles: bool,
     pub(crate) source_dc: Option<&'a str>,
-    pub(crate) accepts_incomplete: bool,
     pub(crate) loader: Option<&'a str>,
 }
 
@@ -15,7 +14,6 @@ impl<'a> StreamOptions<'a> {
         let options = Self {
             has_roles: args.flag("roles")?,
             source_dc: args.text("source-dc")?,
-            accepts_incomplete: args.flag("accept-incomplete")?,
             loader: args.text("loader")?,
         };
         if options.loader.is_some_and(|name| !["sstableloader", "jmx"].contains(&name)) {
@@ -23,13 +21,10 @@ impl<'a> StreamOptions<'a> {
                 Failure::usage("--loader must be sstableloader or jmx").for_argument("loader")
             );
         }
-        let has_any =
-            options.has_roles || options.source_dc.is_some() || options.accepts_incomplete;
+        let has_any = options.has_roles || options.source_dc.is_some();
         match args.flag("stream")? {
             true => Ok(Some(options)),
-            false if has_any => {
-                Err(Failure::usage("--roles, --source-dc and --accept-incomplete need --stream"))
-            }
+            false if has_any => Err(Failure::usage("--roles and --source-dc need --stream")),
             false => Ok(None),
         }
     }

@@ -9,6 +9,7 @@ lane_bytes=33554432
 download_part() {
     get_part "$PART" "$1"
     if [ ! -f "$1/$TAG.json" ] || [ ! -f "$1/$TAG.txt" ]; then
+        confirm_records_absent "$1"
         [ -z "${LIST_SHA256-}" ] || fail_damaged /dev/null "the store has lost the part $PART of the backup $TAG"
         fail "the store has no finished part $PART of the backup $TAG"
     fi
@@ -96,9 +97,11 @@ find_bad_files() {
         fail "cannot read the downloaded files in $objects"
     hash_large_files "$objects" "$scratch/large" >>"$scratch/digests"
     awk 'FILENAME == ARGV[1] { digest[$2] = $1; next }
+        FILENAME == ARGV[2] { digest[$1] = "undecryptable"; next }
         { object = $1 "." $4 }
         !(object in digest) { print object, "missing", $3; next }
-        digest[object] != $1 { print object, "damaged", $3 }' "$scratch/digests" "$1"
+        digest[object] != $1 { print object, "damaged", $3 }' \
+        "$scratch/digests" "$scratch/undecryptable" "$1"
 }
 
 # remove_unfinished LIST: removes what a killed download has left half written. It would count as
@@ -110,32 +113,65 @@ remove_unfinished() {
         (cd "$objects" && xargs -r rm -f)
 }
 
-# download_files LIST DIRECTORY: downloads and verifies the entries of a list, and puts each at its
-# path. Objects that an earlier attempt has left in DIRECTORY.objects are only hashed again.
-download_files() {
-    objects=$2.objects
-    mkdir -p "$objects"
-    remove_unfinished "$1"
-    present=$(du -sk "$objects" | cut -f 1)
-    need_room "$objects" "$(awk -v present="$present" \
-        '{ bytes += $2 } END { left = bytes / 1024 - present; printf "%.0f", (left > 0 ? left : 0) }' "$1")"
+# confirm_absent DIRECTORY FILE_OF_NAMES: fails unless a listing shows that the store lacks these
+# files. rclone also calls a file absent if its disk is not mounted, or its directory is unreadable.
+confirm_absent() (
+    [ -s "$2" ] || exit 0
+    directory=/$1
+    cp "$2" "$scratch/sought"
+    until try_rclone lsf --dir-slash=false "$root$directory" >"$scratch/listed"; do
+        [ -n "$directory" ] || fail_rclone lsf
+        echo "${directory##*/}" >"$scratch/sought"
+        directory=${directory%/*}
+    done
+    found=$(grep -xF -m 1 -f "$scratch/sought" "$scratch/listed") || exit 0
+    fail "the store has ${directory#/}/$found, but this node cannot read it"
+)
+
+# confirm_records_absent DIRECTORY: for the files that get_part has not put there.
+confirm_records_absent() {
+    for record in "$TAG.json" "$TAG.txt"; do [ -f "$1/$record" ] || echo "$record"; done >"$scratch/missing"
+    confirm_absent "lists/$PART" "$scratch/missing"
+}
+
+# rclone reserves a file's space before it writes, so the count can be ahead by a few files.
+downloaded_bytes() { du -sb "$objects" | cut -f 1; }
+
+copy_objects() {
     : >"$scratch/digests"
+    : >"$scratch/undecryptable"
     download_large_objects "$1"
     unhashed_objects "$1" >"$scratch/unhashed"
     cut -d ' ' -f 3 "$scratch/unhashed" >"$scratch/wanted"
     # A download that was killed can leave a damaged file of the right size, so there are two tries.
-    for try in first last; do
+    for _ in first last; do
         [ ! -s "$scratch/wanted" ] ||
             run_rclone_if_found copy --bwlimit "$BANDWIDTH" --transfers 8 --size-only --ignore-checksum \
-                --files-from-raw "$scratch/wanted" "$root/data/$PART" "$objects"
+                --no-traverse --files-from-raw "$scratch/wanted" "$root/data/$PART" "$objects"
         find_bad_files "$1" >"$scratch/bad"
-        [ -s "$scratch/bad" ] || break
         cut -d ' ' -f 1 "$scratch/bad" | sort -u >"$scratch/wanted"
+        [ -s "$scratch/bad" ] || return 0
         (cd "$objects" && xargs rm -f) <"$scratch/wanted"
-        [ $try = first ] ||
-            fail_damaged "$scratch/wanted" "$(awk 'NR == 1 { printf "%s is %s in the store", $3, $2 }
-                END { if (NR > 1) printf ", and %d more files are missing or damaged", NR - 1 }' "$scratch/bad")"
     done
+    awk '$2 == "missing" { print $1 }' "$scratch/bad" >"$scratch/missing"
+    confirm_absent "data/$PART" "$scratch/missing"
+}
+
+# download_objects LIST DIRECTORY: downloads and verifies the objects of a list. Those that an
+# earlier attempt has left in DIRECTORY.objects are only hashed again. Writes the bad entries to
+# $scratch/bad, and their objects to $scratch/wanted.
+download_objects() {
+    objects=$2.objects
+    mkdir -p "$objects"
+    remove_unfinished "$1"
+    list_bytes=$(awk '{ bytes += $2 } END { printf "%.0f", bytes }' "$1")
+    lacking=$((list_bytes / 1024 - $(du -sk "$objects" | cut -f 1)))
+    need_room "$objects" $((lacking > 0 ? lacking : 0))
+    with_progress downloaded "$list_bytes" downloaded_bytes copy_objects "$1"
+}
+
+# link_objects LIST DIRECTORY: puts each entry at its path.
+link_objects() {
     rm -rf "$2"
     mkdir "$2"
     cut -d ' ' -f 3 "$1" | sed 's|/[^/]*$||' | sort -u | (cd "$2" && xargs -r mkdir -p)
@@ -143,6 +179,15 @@ download_files() {
     FROM=../${objects##*/}/ awk '{ object = $1 "." $4 }
         { print (used[object]++ ? "copy" : "link"), $3, ENVIRON["FROM"] object }' "$1" >"$scratch/links"
     make_files "$2" <"$scratch/links"
+}
+
+# download_files LIST DIRECTORY: downloads all entries of a list, and fails if one is bad.
+download_files() {
+    download_objects "$@"
+    [ ! -s "$scratch/bad" ] ||
+        fail_damaged "$scratch/wanted" "$(awk 'NR == 1 { printf "%s is %s in the store", $3, $2 }
+            END { if (NR > 1) printf ", and %d more files are missing or damaged", NR - 1 }' "$scratch/bad")"
+    link_objects "$@"
 }
 
 hand_over_manifest() {

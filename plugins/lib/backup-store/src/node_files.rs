@@ -1,7 +1,8 @@
 //! Downloads all files of one node's backup, and puts them into empty data directories.
-use crate::{DOWNLOAD_SCRIPT, NodeSource, Store, to_json_line};
+use crate::{Backup, DOWNLOAD_SCRIPT, Damage, NodeSource, Part, Store, to_json_line};
 use quorate_node_data::{answer, step};
 use quorate_sdk::{Call, Failure, Files, Host, Node, Script};
+use std::collections::BTreeMap;
 
 const SCRIPT: &str = include_str!("node_files.sh");
 /// The tables that name a node and its peers. A node of a new cluster must not have them.
@@ -9,6 +10,7 @@ const IDENTITY_TABLES: &str =
     "^system/(local|peers|peer_events|available_ranges|transferred_ranges)(_v2)?-";
 /// Matches no path.
 const NO_TABLES: &str = "^$";
+const ALL_TABLES: &str = ".";
 
 /// The restore of one part of a backup into the run's node.
 pub struct NodeFiles<'a, H> {
@@ -41,12 +43,97 @@ impl<'a, H: Host + Script + Files> NodeFiles<'a, H> {
         source: &NodeSource,
         keeps_identity: bool,
     ) -> Result<(), Failure> {
-        self.node.progress("downloading and verifying");
-        let (script, tag) = ([DOWNLOAD_SCRIPT, SCRIPT].concat(), &source.manifest.tag);
-        let call = store.part_step(&script, "download_node", &self.directories, tag, &source.part);
         let left_out = if keeps_identity { NO_TABLES } else { IDENTITY_TABLES };
-        let call = self.in_job_directory(call).env("LEFT_OUT", left_out);
-        call.stdin(to_json_line(source)?).check().map(drop)
+        store.document(self.download_step(store, source, "download_files", left_out)?).map(drop)
+    }
+
+    fn part_step<'s>(&self, store: &Store<'s, H>, name: &str, tag: &str, part: &Part) -> Call<'s> {
+        let script = [DOWNLOAD_SCRIPT, SCRIPT].concat();
+        self.in_job_directory(store.part_step(&script, name, &self.directories, tag, part))
+    }
+
+    fn download_step<'s>(
+        &self,
+        store: &Store<'s, H>,
+        source: &NodeSource,
+        function: &str,
+        left_out: &str,
+    ) -> Result<Call<'s>, Failure> {
+        self.node.progress("downloading and verifying");
+        let call = self.part_step(store, "download_node", &source.manifest.tag, &source.part);
+        Ok(call.env("DOWNLOAD", function).env("LEFT_OUT", left_out).stdin(to_json_line(source)?))
+    }
+
+    /// Like [`Self::download`], but leaves out bad SSTables, and returns the tables that lack rows.
+    /// A damaged schema is replaced with that of another node.
+    ///
+    /// # Errors
+    /// The store cannot be read, the disk is too small, or no node has a whole schema.
+    pub fn download_remains(
+        &self,
+        store: &Store<'_, H>,
+        backup: &Backup,
+        source: &NodeSource,
+        keeps_identity: bool,
+    ) -> Result<Damage, Failure> {
+        let left_out = if keeps_identity { NO_TABLES } else { IDENTITY_TABLES };
+        let call = self.download_step(store, source, "download_remains", left_out)?;
+        let damage = Damage::read(store, Damage::expect_in(backup, call))?;
+        if damage.keyspaces().contains("system_schema") {
+            self.borrow_schema(store, backup, &source.part)?;
+        }
+        Ok(damage)
+    }
+
+    /// Downloads only a schema, for a node that the backup lacks. `source` has another node's part.
+    ///
+    /// # Errors
+    /// The store cannot be read, or no node has a whole schema.
+    pub fn download_schema(
+        &self,
+        store: &Store<'_, H>,
+        backup: &Backup,
+        source: &NodeSource,
+    ) -> Result<(), Failure> {
+        store.document(self.download_step(store, source, "download_files", ALL_TABLES)?)?;
+        self.borrow_schema(store, backup, &source.part)
+    }
+
+    fn borrow_schema(
+        &self,
+        store: &Store<'_, H>,
+        backup: &Backup,
+        like: &Part,
+    ) -> Result<(), Failure> {
+        let (tag, mut parts) = (&backup.start.tag, store.parts(backup)?);
+        parts.retain(|part| part.release.split('.').take(2).eq(like.release.split('.').take(2)));
+        parts.sort_by_key(|part| part.data_center != like.data_center);
+        for part in &parts {
+            if store.inspect_part(tag, part)?.is_total {
+                continue;
+            }
+            let call = self.part_step(store, "download_schema", tag, part);
+            if Damage::read(store, Damage::expect_in(backup, call))?.is_empty() {
+                self.node.info(&format!("the node gets the schema of {}", part.address));
+                return Ok(());
+            }
+        }
+        let why = format!(
+            "no node of the backup {tag} has a whole system_schema: choose another backup, or load \
+             the tables with `quorate restore --stream`"
+        );
+        Err(Failure::new("refused", why))
+    }
+
+    /// Returns the bytes of each `KEYSPACE.TABLE` in the downloaded part, bad SSTables included.
+    ///
+    /// # Errors
+    /// The job's directory is gone.
+    pub fn table_sizes(&self, store: &Store<'_, H>) -> Result<BTreeMap<String, u64>, Failure> {
+        let call = store.step(SCRIPT, "print_table_sizes", &self.directories);
+        let text = store.document(self.in_job_directory(call))?;
+        let pairs = text.lines().filter_map(|line| line.split_once(' '));
+        Ok(pairs.filter_map(|(name, bytes)| Some((name.into(), bytes.parse().ok()?))).collect())
     }
 
     /// Puts the downloaded files into place, unless an earlier attempt has, and returns their

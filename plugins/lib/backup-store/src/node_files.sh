@@ -69,7 +69,7 @@ download_share() {
     sed -n "s/^$number //p" "$work/shares" >"$scratch/share"
     [ -s "$scratch/share" ] || return 0
     [ "$place" = "$data" ] || make_aside "$data" "$RESTORE" "$place"
-    download_files "$scratch/share" "$files"
+    "$DOWNLOAD" "$scratch/share" "$files"
     give "$data" -R "$files"
     chmod -R u+rwX,go-w "$files"
 }
@@ -77,11 +77,12 @@ download_share() {
 has_same_volumes() { all_volumes "$@" | cmp -s - "$work/volumes"; }
 
 # Reads the record of the source. LEFT_OUT is a pattern of the tables that are not restored.
+# DOWNLOAD is download_files or download_remains.
 download_node() {
     open_store
     mkdir -p "$@"
     for data; do make_aside "$data" "$RESTORE"; done
-    rm -f "$work/source.json"
+    rm -rf "$work/source.json" "$work/schema"
     cat >"$work/source.new"
     download_part "$work/part"
     if ! has_same_volumes "$@"; then
@@ -93,7 +94,46 @@ download_node() {
         awk '$3 !~ /\/(schema\.cql|manifest\.json)$/ && $3 !~ ENVIRON["LEFT_OUT"]' "$work/part/objects.txt" |
         share_out "$@"
     each_place download_share "$@"
+    if grep -qs '^index ' "$scratch/left-out"; then each_place forget_built_indexes "$@"; fi
     mv "$work/source.new" "$work/source.json"
+    hand_over_damage
+}
+
+# No repair mends a secondary index. Cassandra builds those that this table does not name.
+forget_built_indexes() { rm -rf "$files"/system/IndexInfo-*; }
+
+remove_own_schema() { rm -rf "$files/system_schema"; }
+
+# Replaces the downloaded schema with that of PART. Cassandra cannot start with a part of one.
+download_schema() {
+    open_store
+    download_part "$scratch/part"
+    awk '$3 ~ /^system_schema\/.*\/.*-/' "$scratch/part/objects.txt" >"$scratch/schema"
+    download_remains "$scratch/schema" "$work/schema"
+    give "$1" -R "$work/schema"
+    chmod -R u+rwX,go-w "$work/schema"
+    each_place remove_own_schema "$@"
+    hand_over_damage
+}
+
+# The files are small, and a copy reaches any volume.
+place_schema() {
+    for table in "$work"/schema/system_schema/*; do
+        [ -d "$table" ] || return 0
+        target=$1/system_schema/${table##*/}
+        mkdir -p "$target"
+        give "$1" "$1/system_schema" "$target"
+        cp -pf "$table"/* "$target/"
+        sync -f "$target/"
+    done
+}
+
+# Prints `KEYSPACE.TABLE BYTES` for the tables of the downloaded part.
+print_table_sizes() {
+    awk '{ sub(/\//, ".", $3); sub(/[-\/].*/, "", $3); bytes[$3] += $2 }
+        END { for (table in bytes) printf "%s %.0f\n", table, bytes[table] }' \
+        "$work/part/objects.txt" >"$work/sizes"
+    hand_over "$work/sizes"
 }
 
 has_share() { grep -q "^$number " "$work/shares"; }
@@ -104,7 +144,7 @@ check_download() {
 }
 
 link_share() {
-    has_share || return 0
+    has_share && [ -d "$files${place#"$data"}" ] || return 0
     find "$files${place#"$data"}" -mindepth 1 -maxdepth 1 -exec cp -alf -t "$place/" {} +
     sync -f "$place/"
 }
@@ -128,6 +168,7 @@ place_files() {
         : >"$work/cleared"
         sync "$work"
         each_place link_share "$@"
+        place_schema "$1"
         : >"$work/placed"
         sync "$work"
     fi

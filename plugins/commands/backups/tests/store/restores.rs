@@ -5,13 +5,13 @@ use serde_json::json;
 use std::cell::Cell;
 
 /// Gives the node system tables, an `sstableloader`, and the answers of nodetool for a stream.
-fn site_with_backup() -> Site {
+pub(crate) fn site_with_backup() -> Site {
     let site = Site::new();
     site.sh(r#"for table in system/local-0a system/peers_v2-0b system/paxos-0c system_auth/roles-0d; do
             mkdir -p d1/$table; echo $table >d1/$table/nb-1-big-Data.db; echo toc >d1/$table/nb-1-big-TOC.txt
         done
         printf 'Keyspace : shop\n\t\tTable: carts\nKeyspace : system_auth\n\t\tTable: roles\n' >tables
-        echo 'cd "$HOME"; case $1 in tablestats) cat tables ;; *) cat "$9"/*Data.db >>jmx; cat answer ;; esac' >'bin/{quorate:nodetool}'
+        echo 'cd "$HOME"; case $1 in ring) printf "192.0.2.1 r Up Normal ? %s\n" 7 -5 ;; tablestats) cat tables ;; *) cat "$9"/*Data.db >>jmx; cat answer ;; esac' >'bin/{quorate:nodetool}'
         echo 'cd "$HOME"; cat "$6"/*Data.db >>streamed; cat answer' >bin/sstableloader
         sed -i '1i#!/bin/sh' bin/*; chmod +x bin/*; echo null >answer"#);
     site.backup("1", json!({})).unwrap();

@@ -1,0 +1,128 @@
+//! Finds each host's source, also if the backup lacks its node, and judges what is left.
+use crate::pairing::part_of;
+use quorate_backup_store::{Acceptance, Backup, Damage, NodeSource, Part, Store, keyspace_of};
+use quorate_bootstrap::BootstrapHost;
+use quorate_node_data::FileList;
+use quorate_sdk::{Backups, Failure, NodeFacts, Outcome, Results, Tunables};
+use std::collections::BTreeSet;
+
+/// The node of the backup that a host becomes.
+pub(crate) struct OldNode {
+    pub(crate) address: String,
+    /// For a missing node, this is another node's part with the missing node's tokens.
+    pub(crate) source: NodeSource,
+    /// The damage that shows without a download.
+    pub(crate) damage: Damage,
+}
+
+impl OldNode {
+    pub(crate) fn find(
+        store: &Store<'_, impl BootstrapHost>,
+        backup: &Backup,
+        hosts: &[&NodeFacts],
+    ) -> Result<Self, Failure> {
+        let (tag, mut stored) = (&backup.start.tag, store.parts(backup)?);
+        let mut all = stored.clone();
+        if stored.len() < backup.start.members as usize {
+            let addresses = BTreeSet::from_iter(stored.iter().map(|part| &part.address));
+            let members = store.members(tag)?.into_iter();
+            all.extend(members.filter(|node| !addresses.contains(&node.address)).map(empty_part));
+        }
+        let own = part_of(&store.node().facts().key, hosts, &all)?;
+        let address = own.address.clone();
+        if stored.contains(own)
+            && let Some(source) = read_unless_lost(store, backup, own)?
+        {
+            return Ok(Self { address, source, damage: store.known_damage(backup, own)? });
+        }
+        let tokens = store.tokens_of(tag, &address)?;
+        if tokens.is_empty() {
+            let why = format!(
+                "the backup {tag} lacks the node {address}, and does not record its tokens: create \
+                 a cluster, and use `quorate restore --stream --accept-incomplete`"
+            );
+            return Err(Failure::new("refused", why));
+        }
+        stored.retain(|part| part != own);
+        stored.sort_by_key(|part| part.data_center != own.data_center);
+        let mut source = first_readable(store, backup, &stored)?;
+        source.manifest.origin.identity.tokens = tokens;
+        Ok(Self { address, source, damage: Damage::total() })
+    }
+}
+
+/// Stands for a missing node in the pairing.
+fn empty_part(node: NodeFacts) -> Part {
+    Part {
+        name: node.address.clone(),
+        host_id: node.host_id.unwrap_or_default(),
+        address: node.address,
+        data_center: node.data_center,
+        rack: node.rack,
+        release: node.version.unwrap_or_default(),
+        token_count: 0,
+        files: FileList { sha256: String::new(), count: 0, bytes: 0 },
+        uploaded_bytes: 0,
+        manifest_sha256: String::new(),
+    }
+}
+
+/// Returns `None` if the part's manifest or list is missing or damaged.
+fn read_unless_lost(
+    store: &Store<'_, impl BootstrapHost>,
+    backup: &Backup,
+    part: &Part,
+) -> Result<Option<NodeSource>, Failure> {
+    match NodeSource::read(store, backup, part.clone()) {
+        Err(failure)
+            if failure.code == "exit" && store.inspect_part(&backup.start.tag, part)?.is_total =>
+        {
+            Ok(None)
+        }
+        read => read.map(Some),
+    }
+}
+
+fn first_readable(
+    store: &Store<'_, impl BootstrapHost>,
+    backup: &Backup,
+    parts: &[Part],
+) -> Result<NodeSource, Failure> {
+    let found = parts.iter().find_map(|part| read_unless_lost(store, backup, part).transpose());
+    let tag = &backup.start.tag;
+    found.ok_or_else(|| Failure::new("refused", format!("the backup {tag} has no usable node")))?
+}
+
+/// Checks that the operator accepts the damage that the runs of `stage` have found.
+pub(crate) fn assess(
+    store: &Store<'_, impl BootstrapHost + Backups + Results + Tunables>,
+    tag: &str,
+    stage: &str,
+) -> Result<Outcome, Failure> {
+    let node = store.node();
+    let damage = Damage::of_stage(node, stage)?;
+    let Some((address, first)) = damage.first_key_value() else {
+        return Ok(Outcome::done("no node or SSTable is known to be missing"));
+    };
+    let (backup, acceptance) = (store.find(tag)?, Acceptance::read(node)?);
+    if backup.is_damaged {
+        store.report_damage(&[]);
+    }
+    let mut losses = store.judge(&backup, &damage, &[])?;
+    if losses.iter().any(|loss| keyspace_of(&loss.name) == "system_auth") {
+        let manifest = first_readable(store, &backup, &store.parts(&backup)?)?.manifest;
+        if manifest.authenticator.as_deref() == Some("AllowAllAuthenticator") {
+            losses.retain(|loss| keyspace_of(&loss.name) != "system_auth");
+        }
+    }
+    acceptance.check_losses(node, &losses)?;
+    let what = match damage.len() {
+        1 => first.describe(address),
+        count => format!("{} ({count} nodes are affected)", first.describe(address)),
+    };
+    acceptance.require(node, &what)?;
+    Ok(Outcome::done(match losses.is_empty() {
+        true => "each range has a whole copy",
+        false => "goes on with the accepted loss",
+    }))
+}
