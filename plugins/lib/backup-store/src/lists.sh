@@ -87,7 +87,7 @@ find_pin() {
         }' "$scratch/pin-records")
 }
 
-# add_pinned_part PART LOCAL_DIRECTORY: takes the manifest and the list from a pin if one is missing.
+# add_pinned_part PART LOCAL_DIRECTORY: takes manifest and list from a pin if one is missing.
 add_pinned_part() {
     [ ! -f "$2/$TAG.json" ] || [ ! -f "$2/$TAG.txt" ] || return 0
     find_pin

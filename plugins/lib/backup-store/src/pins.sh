@@ -1,5 +1,5 @@
 # The steps of `backups pin` and `unpin`. Needs store.sh. A pin copies the records and lists of
-# SOURCE under the name PIN, which is TAG@ID. docs/reference/backup-store.md explains why it is safe.
+# SOURCE under the name PIN, which is TAG@ID. docs/reference/backup-store.md says why it is safe.
 # shellcheck disable=SC2154 # $root and $scratch are set by open_store.
 
 # put_pin_records ENDING...: uploads these records from $scratch/index under the name of the pin.

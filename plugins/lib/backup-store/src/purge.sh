@@ -51,7 +51,8 @@ remove_backups() {
     read_tags
     awk 'FILENAME == ARGV[1] { exists[$0] = 1; next }
         { tag = $2 }
-        sub(/\.(finished|unpinned|purging\.[0-9]+|damaged\.token_[^.]*)\.json$/, "", tag) && !(tag in exists) { print $2 }' \
+        sub(/\.(finished|unpinned|purging\.[0-9]+|damaged\.token_[^.]*)\.json$/, "", tag) &&
+            !(tag in exists) { print $2 }' \
         "$scratch/tags" "$scratch/records" >"$scratch/names"
     delete_files index "$scratch/names"
     valid_names <"$scratch/directories" | sort | comm -23 - "$scratch/tags" >"$scratch/removed"

@@ -90,7 +90,7 @@ remove_old_notices() {
     delete_files "retired/$PART" "$scratch/names"
 }
 
-# An encrypted list that is cut after a whole block of 64 KiB decrypts, and may end with a whole line.
+# An encrypted list that is cut after a block of 64 KiB decrypts, and may end with a whole line.
 check_whole_blocks() {
     awk '$1 && $1 % 65536 == 0 { print $4 }' "$scratch/finished" | while read -r list; do
         get_directory "lists/$PART" "$scratch/suspect" --include "/$list" --include "/${list%.txt}.json"

@@ -1,5 +1,5 @@
 # Fills a store with the finished backups b-1 to b-20. Backup N has the objects N and N + 1, and no
-# list names the objects 98 and 99. rclone notes the lists that it reads, and obeys the file `fault`.
+# list names the objects 98 and 99. rclone notes each read of lists, and obeys the file `fault`.
 part=token_-5
 mkdir -p store/test/index store/test/lists/$part store/test/data/$part
 entries() { for number; do printf '%064d 0 shop/carts/nb-%d %016d\n' "$number" "$number" 7; done; }
