@@ -31,6 +31,7 @@ mod released_tests;
 mod remote;
 mod set_hint;
 mod shell;
+mod stage_question;
 mod terminal_client;
 mod ui;
 mod usage_errors;

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     args::{ContinueArgs, DisplayArgs, WatchArgs},
+    stage_question::ask_to_continue,
     verbs::continue_::read_flags,
 };
 use quorate_engine::{ContinueRequest, EngineError};
@@ -52,7 +53,15 @@ pub(super) async fn launch(
         let tasks = queued_tasks(send_with_consent(&request, send))?.into_iter();
         Ok(tasks.map(|task| History { task, records: Vec::new() }).collect())
     };
-    submit_and_follow(client, show, submit).await
+    let (code, followed) = submit_and_follow(client, show.clone(), submit).await?;
+    if let [only] = &followed[..]
+        && let Some(view) = only.view.as_ref().filter(|_| only.has_ended)
+        && let yes_through @ Some(_) = ask_to_continue(view, &show)
+    {
+        let options = ContinueOptions { yes_through, ..ContinueOptions::default() };
+        return queue_again(client, &only.task, options, show).await;
+    }
+    Ok(code)
 }
 
 /// Converts the flags of `continue`. The pattern names every field, so that none is dropped.
@@ -122,8 +131,17 @@ pub(super) async fn continue_task(
     if task.is_active() && only_retries && !options.retry.is_empty() {
         return instructions::retry(client, &task, &options.retry);
     }
+    queue_again(client, &task, options, show).await
+}
+
+async fn queue_again(
+    client: &ApiClient,
+    task: &Task,
+    options: ContinueOptions,
+    show: DisplayArgs,
+) -> Result<u8, EngineError> {
     // Before the request, so that every record of the new run is displayed.
-    let history = History::read(client, &task)?;
+    let history = History::read(client, task)?;
     if task.state() == "done" && options.retry.is_empty() {
         return watch_tasks(client, DisplayArgs { plain: true, ..show }, vec![history]).await;
     }
@@ -133,7 +151,7 @@ pub(super) async fn continue_task(
         let task = queued_tasks(sender.post(&path, &options))?.remove(0);
         Ok(vec![History { task, ..history }])
     };
-    submit_and_follow(client, show, submit).await
+    Ok(submit_and_follow(client, show, submit).await?.0)
 }
 
 /// Displays the named tasks, or else all unfinished ones. Returns the exit code.

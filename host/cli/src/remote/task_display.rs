@@ -31,12 +31,13 @@ use tokio::{sync::watch, time::timeout};
 /// The time that the server has to confirm a stop, once the operator wants to leave.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Calls `submit`, and follows the tasks that it returns. Returns the worst exit code.
+/// Calls `submit`, and follows the tasks that it returns. Returns the worst exit code, and the
+/// tasks that were followed.
 pub(super) async fn submit_and_follow(
     client: &ApiClient,
     show: DisplayArgs,
     submit: impl FnOnce() -> Result<Vec<History>, EngineError> + Send + 'static,
-) -> Result<u8, EngineError> {
+) -> Result<(u8, Vec<FollowedTask>), EngineError> {
     // Before the request: a Ctrl-C that only ended this process would leave the task running.
     let (mut signals, stop) = SignalReceiver::for_job(true);
     let unanswered = || {
@@ -57,7 +58,7 @@ pub(super) async fn submit_and_follow(
         eprint_line(&with_invoked_name(&format!(
             "queued on the server: see `quorate watch {ids}`"
         )));
-        return Ok(0);
+        return Ok((0, Vec::new()));
     }
     let show = DisplayArgs { detach: false, ..show };
     let mut follower = Follower::start(client, histories, Some(show.clone()))?;
@@ -79,7 +80,8 @@ pub(super) async fn submit_and_follow(
     // These two codes promise that nothing was touched.
     let is_untouched = [ExitStatus::Usage as u8, ExitStatus::NotStarted as u8].contains(&worst);
     let has_begun_work = follower.tasks.iter().any(|it| it.has_begun_work);
-    Ok(if is_untouched && has_begun_work { ExitStatus::NodeFailed as u8 } else { worst })
+    let code = if is_untouched && has_begun_work { ExitStatus::NodeFailed as u8 } else { worst };
+    Ok((code, follower.tasks))
 }
 
 /// Displays tasks, and changes nothing. As on this machine, their results are not the exit code.

@@ -2,13 +2,14 @@
 use crate::{
     args::DisplayArgs,
     command_line::CommandCall,
-    exit_code::request_exit_code,
+    exit_code::{combined_exit_code, request_exit_code},
+    stage_question::ask_to_continue,
     terminal_client::{Passwords, open_session},
     ui::{prompt, stdout_stderr::eprint_line},
     verbs::plan::plan,
 };
 use quorate_contract::{ArgumentRole, ClusterChange};
-use quorate_engine::EngineError;
+use quorate_engine::{ContinueRequest, EngineError};
 use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 
 /// Runs or plans the command of a command line. Returns the exit code.
@@ -63,6 +64,15 @@ pub(crate) async fn run(
     passwords: Passwords,
     show: DisplayArgs,
 ) -> Result<u8, EngineError> {
-    let launched = open_session(show, passwords)?.launch(spec).await?;
+    let session = open_session(show.clone(), passwords)?;
+    let launched = session.launch(spec).await?;
+    if let ([job], None) = (&launched.jobs[..], &launched.not_started)
+        && !job.is_handed_over
+        && let yes_through @ Some(_) = ask_to_continue(&job.view, &show)
+    {
+        let job = job.view.definition.job.to_string();
+        let request = ContinueRequest { job, yes_through, ..ContinueRequest::default() };
+        return Ok(combined_exit_code(&session.continue_job(&request).await?));
+    }
     Ok(request_exit_code(&launched))
 }
