@@ -8,14 +8,11 @@ from collections.abc import Iterator
 
 from cluster import Cluster
 from dead_nodes import CAUSE
-from install import HERE
 from node import Node
 from oracle import Oracle
 from procedures import SHAPE
 from quorate import JOB_TIMEOUT, Quorate
 from scenarios import Scenario
-
-DELETED_DATA = HERE.parents[1] / "docs/how-to/deleted-data.md"
 
 
 class Operator:
@@ -140,14 +137,8 @@ def automatic_snapshots(cluster: Cluster) -> Iterator[None]:
         stop_and_set("false")
 
 
-def load_snapshot(operator: Operator, pattern: str, code: int = 0) -> str:
-    """Runs the page's script on `deleted.rows`. Only its third line is changed, as the page says."""
-    (script,) = re.findall(r"<<'END'\n(.*?)^END$", DELETED_DATA.read_text(), re.MULTILINE | re.DOTALL)
-    lines = script.splitlines(keepends=True)
-    lines[2] = f'data="$CASSANDRA_HOME/data $CASSANDRA_HOME/data2" keyspace=deleted table=rows snapshot="{pattern}"\n'
-    path = operator.quorate.cluster.directory / "load-snapshot.sh"
-    path.write_text("".join(lines))
-    return operator.run("run --impact load --script", str(path), code=code)
+def load_snapshot(operator: Operator, name: str, code: int = 0) -> str:
+    return operator.run(f"restore --snapshot {name} --table deleted.rows --yes-through load", code=code)
 
 
 def automatic_snapshots_are_listed(cluster: Cluster, quorate: Quorate) -> None:
@@ -174,24 +165,21 @@ def truncated_and_dropped_rows_return(cluster: Cluster, quorate: Quorate) -> Non
         oracle.check()
         cluster.execute("TRUNCATE deleted.rows")
         operator.run("snapshot --tag rescue --table deleted")
-        check_matches(load_snapshot(operator, "*", code=1), "expected one snapshot, but found 2")
+        check_matches(load_snapshot(operator, "dropped", code=1), "has no snapshot dropped")
         oracle.check_lost_on(cluster.nodes)
-        load_snapshot(operator, "truncated-*")
+        load_snapshot(operator, "truncated")
         oracle.check()
 
         # The first snapshot lacks these values.
         oracle = Oracle(cluster, "deleted")
         oracle.check()
         cluster.execute("DROP TABLE deleted.rows")
-        (schema,) = cluster.nodes[0].directory.glob("data*/deleted/rows-*/snapshots/dropped-*/schema.cql")
-        operator.run("cql", schema.read_text())
-        oracle.check_lost_on(cluster.nodes)
-        load_snapshot(operator, "dropped-*")
+        load_snapshot(operator, "dropped")
         oracle.check()
 
         check_clears_only(cluster, operator, "truncated-")
         check_clears_only(cluster, operator, "dropped-")
-    # Cassandra remembers the truncation, and the table has its old id.
+    # Cassandra remembers the truncation.
     cluster.restore()
     oracle.check()
 

@@ -52,9 +52,15 @@ pub(crate) struct UserTable {
     pub(crate) is_stored: bool,
     /// The one copy of the rows of any other table.
     pub(crate) rows: TableRows,
+    /// The number of local writes, by node and by the generation of its process.
+    pub(crate) writes: BTreeMap<(usize, u64), u64>,
 }
 
 impl UserTable {
+    pub(crate) fn write_count(&self, node: usize, generation: u64) -> u64 {
+        self.writes.get(&(node, generation)).copied().unwrap_or_default()
+    }
+
     /// Returns the tables that each user keyspace begins with.
     pub(crate) fn initial(spec: &SimSpec) -> Vec<(&'static str, Self)> {
         let table = |column: &str| Self {

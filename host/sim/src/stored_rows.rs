@@ -73,6 +73,20 @@ pub(crate) fn live_bytes(
     files.iter().filter_map(|file| file.metadata().ok()).map(|facts| facts.len()).sum()
 }
 
+/// Returns the number of SSTables that a node reports. Only a stored table can be truncated.
+pub(crate) fn live_sstable_count(
+    disk: Option<&NodeDisk>,
+    schema: &Schema,
+    keyspace: &str,
+    name: &str,
+) -> usize {
+    let table = schema.tables.get(&(keyspace.into(), name.into()));
+    disk.map_or(0, |disk| match table.is_some_and(|table| table.is_stored) {
+        true => disk.sstables(keyspace, name).len(),
+        false => disk.open_sstable_count(keyspace, name),
+    })
+}
+
 /// Writes the rows that the cluster begins with.
 pub(crate) fn fill(disks: &[NodeDisk], schema: &Schema) -> io::Result<()> {
     for table in StoredTable::all(disks, schema) {

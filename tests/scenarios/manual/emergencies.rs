@@ -1,5 +1,6 @@
 //! The pages for emergencies. Each test causes the trouble, and checks that the page cures it.
 use super::{backups::use_local_store, prod, reader::Reader, small_prod};
+use crate::shell::terminal::Terminal;
 use crate::test_env::{RunningCli, wait_for_exit, wait_for_file};
 use quorate_sim::{SimRelease::V5_0_4, SimSpec};
 use std::{fs, time::Duration};
@@ -86,12 +87,11 @@ async fn truncated_rows_return_beside_newer_ones() {
     cql(&reader, "TRUNCATE shop.orders").await;
     cql(&reader, "INSERT INTO shop.orders (id, item) VALUES (9, 'newer')").await;
     assert!(orders(&reader).await.contains("(1 row)"));
-    reader.replace("/var/lib/cassandra", "$CASSANDRA_HOME/data");
     reader.follow_blocks("docs/how-to/deleted-data.md", &[0, 4, 5, 6]).await;
     reader.assert_printed("\ntruncated-");
     assert!(orders(&reader).await.contains("(6 rows)"));
     assert_eq!(reader.env.snapshot_counts(), [2, 2]);
-    reader.env.assert_each_ran("import", 1);
+    assert_eq!([0, 1].map(|node| reader.env.sim.reads_of(node, "import")), [1, 1]);
     reader.env.shutdown_unharmed().await;
 }
 
@@ -105,7 +105,26 @@ async fn deleted_row_returns_from_backup() {
     let before = orders(&reader).await;
     cql(&reader, "DELETE FROM shop.orders WHERE id = 2").await;
     assert_ne!(orders(&reader).await, before);
-    reader.follow_blocks("docs/how-to/deleted-data.md", &[0, 1, 2, 3, 6]).await;
+    let fast = "--quiet-time 1ms --segments 1";
+    reader.replace("--roll-back", &format!("--roll-back {fast} --enforced-job-id 2rx06kpd"));
+    reader.follow_blocks("docs/how-to/deleted-data.md", &[0, 1, 2, 3]).await;
     assert_eq!(orders(&reader).await, before);
+    let undo = "restore --roll-back --snapshot before-restore-2rx06kpd --table shop.orders";
+    reader.assert_printed(undo);
+
+    // On a terminal the undo is one command. A client writes during its load.
+    let mut shell = Terminal::open(&reader.env, "", &[("QUORATE_CLUSTER", "prod")]).await;
+    reader.env.sim.hold("import");
+    shell.send(&format!("{undo} {fast} --plain\r")).await;
+    shell.expect("Continue now? [y/N] ").await;
+    shell.send("y\r").await;
+    reader.env.wait_until(|sim| sim.held_calls() == 2).await;
+    cql(&reader, "INSERT INTO shop.orders (id, item) VALUES (9, 'late')").await;
+    reader.env.sim.release_all();
+    let printed = shell.prompt().await;
+    assert!(printed.contains("arrived during the roll-back"), "{printed}");
+    let rows = orders(&reader).await;
+    assert!(rows.contains("(5 rows)") && !rows.contains("lamp"), "{rows}");
+    shell.exit().await;
     reader.env.shutdown_unharmed().await;
 }

@@ -162,6 +162,11 @@ fn write(
     rows: &TableRows,
 ) -> Answer {
     let files = StoredTable { disks: &context.world.disks, name, ranges: &keyspace.1 };
+    for node in context.cluster.nodes_in(RingState::owns_tokens) {
+        if context.cluster.is_live(node) && !files.share(rows, node).is_empty() {
+            *table.writes.entry((node, context.cluster.node(node).generation)).or_default() += 1;
+        }
+    }
     match table.is_stored {
         true => files.write(rows, |node| context.cluster.is_live(node))?,
         false => table.rows.merge(rows, |_| true),

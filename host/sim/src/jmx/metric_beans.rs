@@ -2,7 +2,7 @@
 use super::java_value::Java;
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
-use crate::stored_rows::live_bytes;
+use crate::stored_rows::{live_bytes, live_sstable_count};
 use std::collections::BTreeSet;
 
 /// A bean's name and its attributes.
@@ -85,7 +85,7 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name));
     let in_schema = schema.tables.keys().map(|(keyspace, name)| (keyspace.as_str(), name.as_str()));
     for (keyspace, name) in BTreeSet::from_iter(on_disk.chain(in_schema)) {
-        let count = disk.map_or(0, |disk| disk.open_sstable_count(keyspace, name));
+        let count = live_sstable_count(disk, &schema, keyspace, name);
         add(&format!("Table,keyspace={keyspace},scope={name}"), "LiveSSTableCount", gauge(count));
     }
     for keyspace in keyspaces() {
@@ -95,6 +95,8 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
             let size = live_bytes(disk, key, table);
             let group = format!("Table,keyspace={keyspace},scope={name}");
             add(&group, "LiveDiskSpaceUsed", counter(size));
+            add(&group, "WriteLatency", counter(table.write_count(call.node, state.generation)));
+            add(&group, "MemtableColumnsCount", vec![("Value", Java::Long(0))]);
             bytes += size;
         }
         let group = format!("Keyspace,keyspace={keyspace}");

@@ -10,7 +10,7 @@ use crate::schema::SimTable;
 use crate::seeded_rng::uuid_text;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
-use crate::stored_rows::live_bytes;
+use crate::stored_rows::{live_bytes, live_sstable_count};
 
 /// Cassandra's default `request_timeout`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -202,13 +202,18 @@ impl CallContext<'_> {
             tables.extend(tables.is_empty().then(|| ("t", Default::default())));
             total += tables.len();
             for (name, facts) in tables {
-                let _ = writeln!(out, "\t\tTable: {name}\n\t\tSSTable count: 0");
+                let disk = self.world.disks.get(self.node);
+                let sstables = live_sstable_count(disk, &schema, keyspace, name);
+                let writes = (schema.tables.get(&(keyspace.clone(), name.into())))
+                    .map_or(0, |table| table.write_count(self.node, self.state().generation));
+                let _ = writeln!(out, "\t\tTable: {name}\n\t\tSSTable count: {sstables}");
                 if is_5 && facts.is_twcs {
                     out.push_str("\t\tSSTables Time Window: 1 DAYS, max duration: 0 seconds\n");
                 }
                 let _ = writeln!(
                     out,
-                    "\t\tSpace used (live): {}\n\t\tDropped Mutations: 0\n",
+                    "\t\tSpace used (live): {}\n\t\tMemtable cell count: 0\n\
+                     \t\tLocal write count: {writes}\n\t\tDropped Mutations: 0\n",
                     facts.bytes
                 );
             }

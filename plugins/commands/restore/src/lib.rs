@@ -2,26 +2,53 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod bulk_load;
 mod compatibility;
+mod download;
 mod formats;
+mod load;
+mod local_snapshot;
 mod logic;
+mod new_tables;
+mod node_restore;
 mod preview;
+mod ring_digest;
+mod roll_back;
+mod roll_back_plan;
 mod schema;
 mod schema_differences;
 mod schema_report;
 mod stages;
 mod stream;
 mod stream_options;
+mod table_metrics;
 mod table_schema;
+mod truncation;
 
 pub use logic::run;
+pub use node_restore::RestoreHost;
 pub use stages::{manifest, plan};
 
 use quorate_lifecycle::beans;
+
+const OPERATIONS: [&str; 5] = {
+    let [bulk_load, import, refresh] = load::OPERATIONS;
+    let [count, terminate] = beans::REPAIR_OPERATIONS;
+    [bulk_load, count, import, refresh, terminate]
+};
 
 quorate_sdk::export_command!(
     manifest: manifest,
     plan: plan,
     run: run,
-    optional_jmx: [beans::STORAGE_PROXY, beans::STORAGE_SERVICE],
+    optional_jmx: [
+        beans::AUTO_REPAIR,
+        beans::KEYSPACE_SIZES,
+        beans::STORAGE_PROXY,
+        beans::STORAGE_SERVICE,
+        beans::THREAD_POOLS,
+        table_metrics::MUTATION_BEANS,
+        table_metrics::TABLE_BEANS,
+    ],
+    optional_jmx_change: OPERATIONS,
 );

@@ -21,6 +21,21 @@ download_manifest() {
 
 read_manifest() { cat "$work/manifest/manifest.json"; }
 
+write_manifest() { cat >"$work/manifest/manifest.json"; }
+
+# Reads a list. For --as, keeps only the table OLD_NAME, and calls it NEW_NAME.
+rename_table() {
+    if [ -z "${OLD_NAME-}" ]; then
+        cat
+        return
+    fi
+    cat >"$work/unrenamed"
+    grep -qF " $OLD_NAME/" "$work/unrenamed" || fail_unsaved "$OLD_NAME" "$work/unrenamed"
+    sed -n "s| $OLD_NAME/| $NEW_NAME/|p" "$work/unrenamed"
+}
+
+need_download_room() { need_room "$1" "$(kibibytes <"$work/chosen")"; }
+
 sum_up() {
     check_list "$list"
     sum_up_list "$list"
@@ -51,7 +66,7 @@ choose_files() {
         grep -F " $name/" "$list" || is_empty_auth "$name" || fail_unsaved "$name" "$list"
     done >"$work/chosen"
     cut -d ' ' -f 3 "$work/chosen" | cut -d / -f 1,2 | sort -u >"$work/tables"
-    need_room "$1" "$(kibibytes <"$work/chosen")"
+    need_download_room "$1"
     # The load copies a table to its volume, when the operator may already have truncated it.
     for data; do
         data_volumes "$data" | while IFS= read -r volume; do
@@ -121,7 +136,7 @@ find_tables() {
             done
         done
         [ -n "$live" ] ||
-            fail "the table $table doesn't exist: create it as in $work/data/$table/schema.cql"
+            fail "the table $table doesn't exist: create it as in $work/data/$table/schema.cql, or use --roll-back"
         echo "$table $live"
     done <"$work/tables" >"$work/live"
     for data; do
@@ -140,6 +155,8 @@ print_statements() {
   tee "$work/truncate.cql"
 }
 
+custom_indexes() { [ ! -f "$1" ] || sed -n '/^CREATE CUSTOM INDEX /p' "$1" | sort; }
+
 # Cassandra takes away what it loads, so it gets links, and the download stays whole for another
 # attempt. It builds secondary indexes itself. Prints the links' directory, then the tables.
 link_sstables() {
@@ -147,8 +164,15 @@ link_sstables() {
     mkdir -p "$work/load" "$work/data"
     echo "$work/load"
     cd "$work/data"
+    loadable=../chosen
+    [ ! -f ../kept ] || loadable=../kept
     while read -r table; do
-        files_of "$table" | awk '$3 !~ /\/\./ && $3 ~ /-/ { print $3 }' >../components
+        grep -F " $table/" "$loadable" | awk '$3 !~ /\/\./ && $3 ~ /-/ { print $3 }' >../components
+        # Cassandra would trust the files of an SAI index that now has another definition.
+        if grep -qF -e -SAI+ ../components &&
+            [ "$(custom_indexes "$table/schema.cql")" != "$(custom_indexes "../schemas/${table%/*}.${table#*/}")" ]; then
+            sed -i '/-SAI+/d' ../components
+        fi
         [ -s ../components ] || continue
         mkdir -p "../load/$table"
         xargs ln -t "../load/$table" <../components

@@ -109,7 +109,10 @@ fn chosen_names<'a>(backup: &'a Backup, scope: &'a Transfer) -> (&'a [String], &
     (keyspaces, tables)
 }
 
-fn create<H: Host + CqlChange>(node: &Node<H>, missing: &[&SchemaObject]) -> Result<(), Failure> {
+pub(crate) fn create<H: Host + CqlChange>(
+    node: &Node<H>,
+    missing: &[&SchemaObject],
+) -> Result<(), Failure> {
     for (done, object) in (0..).zip(missing) {
         let what = format!("the {} {}", object.kind, full_name(object));
         node.progress_of(&format!("creating {what}"), done, missing.len() as u64);
@@ -124,7 +127,7 @@ fn create<H: Host + CqlChange>(node: &Node<H>, missing: &[&SchemaObject]) -> Res
 }
 
 /// Returns each keyspace as `KEYSPACE`, and each table as `KEYSPACE.TABLE`.
-fn read_names(host: &impl Cql) -> Result<BTreeSet<String>, Failure> {
+pub(crate) fn read_names(host: &impl Cql) -> Result<BTreeSet<String>, Failure> {
     let mut names = BTreeSet::new();
     for statement in [
         "SELECT keyspace_name FROM system_schema.keyspaces",
@@ -137,7 +140,7 @@ fn read_names(host: &impl Cql) -> Result<BTreeSet<String>, Failure> {
     Ok(names)
 }
 
-fn full_name(object: &SchemaObject) -> String {
+pub(crate) fn full_name(object: &SchemaObject) -> String {
     match object.kind.as_str() {
         "keyspace" => object.keyspace.clone(),
         _ => format!("{}.{}", object.keyspace, object.name),
@@ -189,17 +192,17 @@ fn statements(object: &SchemaObject) -> Result<Vec<String>, Failure> {
         return Err(Failure::new("refused", why));
     };
     let mut rest = all[0][kind.len()..].trim_start_matches("IF NOT EXISTS ").to_owned();
-    if let Some(start) = rest.find(" WITH ID = ").filter(|_| object.kind != "function")
-        && let Some(length) = rest[start..].find(" AND ")
+    if let Some(start) = rest.find("WITH ID = ").filter(|_| object.kind != "function")
+        && let Some(length) = rest[start..].find("AND ")
     {
-        rest.replace_range(start..start + length + " AND".len(), " WITH");
+        rest.replace_range(start..start + length + "AND".len(), "WITH");
     }
     all[0] = format!("{kind}IF NOT EXISTS {rest}");
     Ok(all)
 }
 
 /// Splits CQL at each `;` that is not in a string, a quoted name or the body of a function.
-fn split(text: &str) -> Vec<String> {
+pub(crate) fn split(text: &str) -> Vec<String> {
     let (mut all, mut start, mut quote, mut skip) = (Vec::new(), 0, None, 0);
     for (at, _) in text.char_indices() {
         let rest = &text[at..];

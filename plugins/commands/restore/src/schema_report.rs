@@ -108,6 +108,49 @@ impl SchemaReport {
         shown.chain(self.queried_views.iter().map(|(view, base)| (view, base.clone())))
     }
 
+    /// Returns the chosen tables and views, sorted.
+    pub(crate) fn tables(&self) -> Vec<String> {
+        self.chosen.iter().cloned().collect()
+    }
+
+    /// Returns the chosen tables that are no views.
+    pub(crate) fn base_tables(&self) -> Vec<String> {
+        let views = BTreeMap::from_iter(self.views());
+        self.chosen.iter().filter(|table| !views.contains_key(table)).cloned().collect()
+    }
+
+    /// Refuses a roll-back unless every live column and view gets its rows back.
+    pub(crate) fn require_whole(&self) -> Result<(), Failure> {
+        let mut obstacles = Vec::new();
+        for (view, base) in self.views() {
+            match (self.chosen.contains(view), self.chosen.contains(&base)) {
+                (true, false) => obstacles.push(format!("{view}: choose its table {base} instead")),
+                (false, true) => obstacles.push(format!(
+                    "{view}: the view was not saved (drop it, retry, and create it afterwards)"
+                )),
+                _ => {}
+            }
+        }
+        for (name, Difference { effect, text }) in self.import_differences() {
+            if effect != Effect::DroppedColumn && self.chosen.contains(name) {
+                obstacles.push(format!("{name}: {text}"));
+            }
+        }
+        short_list(obstacles).map_or(Ok(()), |text| {
+            let advice = "Nothing was truncated. --as restores a table beside the live one";
+            Err(Failure::new("schema", format!("cannot roll back {text}. {advice}")))
+        })
+    }
+
+    pub(crate) fn counter_tables(&self) -> Vec<String> {
+        let tables = self.live.iter().filter(|(name, schema)| {
+            let mut types = schema.columns.values().map(|column| column.cql_type.as_str());
+            self.chosen.contains(*name)
+                && types.any(|text| text == "counter" || text.ends_with(",counter>"))
+        });
+        tables.map(|(name, _)| name.clone()).collect()
+    }
+
     /// Returns the views of chosen tables that are not chosen themselves.
     pub(crate) fn unchosen_views(&self) -> impl Iterator<Item = &String> {
         let views = self.views().filter(|(_, base)| self.chosen.contains(base));
@@ -144,7 +187,7 @@ impl SchemaReport {
 
     /// Returns a line of CQL for each chosen table: its `TRUNCATE`, or the reason against it.
     /// Cassandra refuses to truncate a view, and empties it with its table.
-    pub(crate) fn truncate_statements(&self) -> String {
+    pub(crate) fn truncate_statements(&self, is_empty: impl Fn(&String) -> bool) -> String {
         let (views, differences) = (BTreeMap::from_iter(self.views()), self.import_differences());
         let line = |table: &String| {
             let obstacle = differences.iter().find(|(name, difference)| match difference.effect {
@@ -154,6 +197,7 @@ impl SchemaReport {
                 Effect::DroppedColumn => false,
             });
             match obstacle {
+                _ if is_empty(table) => format!("-- {table} is empty already.\n"),
                 Some((name, Difference { text, .. })) => {
                     format!(
                         "-- Do not truncate {table}. {name}: {}\n",
@@ -174,12 +218,7 @@ impl SchemaReport {
     /// Names the chosen tables with counters, if there are any. Of two shards of one node,
     /// Cassandra keeps the newer one and does not add them (`CounterContext.compare`).
     pub(crate) fn counter_warning(&self) -> Option<String> {
-        let tables = self.live.iter().filter(|(name, schema)| {
-            let mut types = schema.columns.values().map(|column| column.cql_type.as_str());
-            self.chosen.contains(*name)
-                && types.any(|text| text == "counter" || text.ends_with(",counter>"))
-        });
-        let names = Vec::from_iter(tables.map(|(name, _)| name.as_str())).join(", ");
+        let names = self.counter_tables().join(", ");
         (!names.is_empty()).then(|| {
             format!(
                 "stop all writes to {names} until the load has ended: a counter that is written \
@@ -220,7 +259,7 @@ impl SchemaReport {
 }
 
 /// Joins the first few texts. Returns `None` if there are none.
-fn short_list(mut texts: Vec<String>) -> Option<String> {
+pub(crate) fn short_list(mut texts: Vec<String>) -> Option<String> {
     if texts.len() > MAX_NAMED {
         let more = texts.split_off(MAX_NAMED).len();
         texts.push(format!("and {more} more"));
@@ -267,7 +306,7 @@ mod tests {
             let host = Scripted::new([(call, Reply::Json(rows))]);
             let mut report = SchemaReport::parse(text);
             report.query_views(&host);
-            report.truncate_statements()
+            report.truncate_statements(|_| false)
         };
         assert!(statements("chosen k.t").starts_with("-- Do not truncate k.t. k.v: the view"));
         assert_eq!(statements("chosen k.t\nchosen k.v"), "TRUNCATE \"k\".\"t\";\n");

@@ -21,6 +21,39 @@ save_live_schemas() {
 inspect_tables() {
     save_live_schemas "$@"
     find_tables "$@"
+    for data; do
+        for snapshot in "$data"/*/*/snapshots/"$RESTORE"; do
+            set -- "$snapshot"/*-Data.db
+            table=${snapshot#"$data"/}
+            [ ! -f "$1" ] || echo "${table%%-*}"
+        done
+    done | tr / . | sort -u >"$work/filled"
+}
+
+# Prints the chosen tables that have SSTables.
+print_filled_tables() { tr / . <"$work/tables" | sort | comm -12 - "$work/filled"; }
+
+print_missing_tables() {
+    while IFS=/ read -r keyspace table; do
+        case $keyspace in system_auth | system_distributed | system_traces) continue ;; esac
+        [ -f "$work/schemas/$keyspace.$table" ] || echo "missing $keyspace.$table"
+    done <"$work/tables"
+}
+
+print_data_directory() { echo "$work/data"; }
+
+# Prints the nodetool verbs for caches that may hide loaded rows. No load clears the counter cache,
+# `refresh` of 3.x leaves the row cache, and TRUNCATE leaves that of the views.
+finish_load() {
+    confirm_load
+    WORK=$work awk -F / '{
+        file = ENVIRON["WORK"] "/schemas/" $1 "." $2
+        while ((getline line <file) > 0) {
+            if (line ~ /rows_per_partition.: .(ALL|[1-9])/) print "invalidaterowcache"
+            if (line ~ /[ ,]counter([ ,)>]|$)/) print "invalidatecountercache"
+        }
+        close(file)
+    }' "$work/tables" | sort -u
 }
 
 # print_schema SIDE KEYSPACE.TABLE FILE: the prefix keeps a table's comment from posing as a

@@ -2,4 +2,5 @@
 #![allow(clippy::unwrap_used)]
 
 mod on_a_node;
+mod roll_back;
 mod truncation;

@@ -1,0 +1,310 @@
+//! Finds, checks and downloads the node's own part of a backup.
+use crate::{
+    compatibility, local_snapshot,
+    node_restore::{NodeRestore, RestoreHost, as_paths},
+    preview,
+    ring_digest::digest,
+    schema_report::with_snapshot,
+    stages::Source,
+    table_schema::TableSchema,
+};
+use quorate_backup_store::{Acceptance, Backup, Damage, Part, Store};
+use quorate_lifecycle::Release;
+use quorate_membership::text;
+use quorate_node_data::{Origin, Transfer, answer, part_name, place};
+use quorate_sdk::{Failure, Outcome, Remedy};
+use std::collections::BTreeMap;
+
+/// The snapshots of one `TRUNCATE` or `DROP` are at most this many seconds apart.
+const SAME_STATEMENT_S: u64 = 600;
+
+/// The digest of a node's chosen tables, and the first and last time of its snapshots.
+type Choice = (String, (u64, u64));
+
+/// Returns the node as it is now, if it can load files.
+fn ready_origin(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Origin, Failure> {
+    let advice = match restore.options.rolls_back {
+        true => "a roll-back needs all nodes",
+        false => "start Cassandra, or skip the node with --ignore-down-nodes",
+    };
+    let now = Origin::ask_or_advise(restore.node, advice)?;
+    if Release::parse(&now.release)?.has_import() {
+        compatibility::check_importable(&restore.directories[0])?;
+    }
+    Ok(now)
+}
+
+/// Runs a step with the operator's `--download`.
+fn run_command(
+    restore: &NodeRestore<'_, impl RestoreHost>,
+    (step, command): (&str, &str),
+    origin: &Origin,
+) -> Result<(), Failure> {
+    let cluster = restore.options.from_cluster.unwrap_or(&origin.cluster);
+    let place = place(restore.options.tag, cluster, &origin.identity);
+    let call = restore.step(step).env("TRANSFER", command).env("PLACE", &place);
+    call.check().map(drop).map_err(|failure| failure.because(place))
+}
+
+/// Returns a part from which a node that the backup lacks can take the definitions of the tables.
+fn stand_in<'p, H: RestoreHost>(
+    restore: &NodeRestore<'_, H>,
+    (store, backup): (&Store<'_, H>, &Backup),
+    parts: &'p [Part],
+) -> Result<&'p Part, Failure> {
+    let (node, tag) = (restore.node, restore.options.tag);
+    let address = &node.facts().address;
+    let Some(other) = parts.first() else {
+        return Err(Failure::new("absent", format!("the backup {tag} has no finished part")));
+    };
+    if parts.len() >= backup.start.members as usize
+        || parts.iter().any(|part| part.address == *address)
+        || store.members(tag)?.iter().all(|member| member.address != *address)
+    {
+        return Err(restore.options.ring_refusal());
+    }
+    let what = format!("the backup {tag} has no finished part with this node's tokens");
+    Acceptance::read(node)?.require(node, &what).map(|()| other)
+}
+
+fn accept_known_damage<H: RestoreHost>(
+    restore: &NodeRestore<'_, H>,
+    (store, backup): (&Store<'_, H>, &Backup),
+    part: &Part,
+) -> Result<(), Failure> {
+    let damage = store.known_damage(backup, part)?.within(restore.options.saved_names());
+    if damage.is_empty() {
+        return Ok(());
+    }
+    Acceptance::read(restore.node)?.require(restore.node, &damage.describe(&part.address))
+}
+
+/// Downloads the manifest and the list of the node that had the tokens of `now`.
+fn download_manifest<H: RestoreHost>(
+    restore: &NodeRestore<'_, H>,
+    store: &Store<'_, H>,
+    now: &Origin,
+) -> Result<(), Failure> {
+    let (node, tag, name) = (restore.node, restore.options.tag, part_name(&now.identity));
+    let backup = store.find(tag)?;
+    if backup.finish.is_none() {
+        node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
+    }
+    let result = restore.step("download_manifest").env("PART", &name).check().map(drop);
+    if result.is_ok()
+        && backup.is_damaged
+        && let Some(part) = store.parts(&backup)?.iter().find(|part| part.name == name)
+    {
+        return accept_known_damage(restore, (store, &backup), part);
+    }
+    if !result.as_ref().is_err_and(|failure| failure.message.contains("has no finished part")) {
+        return result;
+    }
+    let parts = store.parts(&backup)?;
+    // If the backup had this part, the store has lost it. This read then marks the damage.
+    if let Some(part) = parts.iter().find(|part| part.name == name) {
+        return store.manifest(tag, part).and(result);
+    }
+    let other = stand_in(restore, (store, &backup), &parts)?;
+    restore.step("borrow_schemas").env("PART", &other.name).check()?;
+    let mut manifest = restore.manifest()?;
+    let (cluster, time_ms) = (manifest.origin.cluster.clone(), manifest.origin.time_ms);
+    manifest.origin = Origin { cluster, time_ms, ..now.clone() };
+    answer(restore.step("write_manifest").stdin(manifest.to_json()?)).map(drop)
+}
+
+/// Makes the checks of [`check`] that need no snapshot, and keeps no file.
+pub(crate) fn preview(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Outcome, Failure> {
+    let store = restore.store.as_ref().ok_or_else(|| Failure::unknown_stage("preview"))?;
+    let (now, options) = (ready_origin(restore)?, &restore.options);
+    let backup = store.find(options.tag)?;
+    let (parts, name) = (store.parts(&backup)?, part_name(&now.identity));
+    let Some(part) = parts.iter().find(|part| part.name == name) else {
+        stand_in(restore, (store, &backup), &parts)?;
+        return Ok(Outcome::done("the node gets its rows from a repair"));
+    };
+    let manifest = store.manifest(options.tag, part)?;
+    compatibility::check(&manifest, &part.files, &now, options, options.other_ring)?;
+    let call = restore.step("preview_files").env("PART", name);
+    let output = answer(call.env("WANTED", as_paths(options.transfer.names())))?;
+    restore.check_versions(&manifest, &now, || Ok(preview::versions(&output).into()))?;
+    restore.compare_rings(&manifest.origin, &now);
+    accept_known_damage(restore, (store, &backup), part)?;
+    Transfer::announce_sizes(restore.node, &output);
+    Ok(Outcome::done(text::sizes(&output)))
+}
+
+pub(crate) fn check(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Outcome, Failure> {
+    let (now, options, mut times) = (ready_origin(restore)?, &restore.options, (0, 0));
+    match (&restore.store, &options.source) {
+        (Some(store), _) => download_manifest(restore, store, &now)?,
+        (None, Source::Command(command)) => {
+            run_command(restore, ("download_manifest", command), &now)
+                .map_err(|failure| failure.because("no complete backup was found"))?
+        }
+        (None, _) => times = local_snapshot::describe(restore, &now)?,
+    }
+    let manifest = restore.checked_manifest(&now, options.other_ring)?;
+    choose_files(restore)?;
+    restore.check_formats(&manifest, &now)?;
+    if options.creates_tables() {
+        let choice: Choice = (digest(&restore.schema_report()?.tables().join(" ")), times);
+        restore.node.set_value(&choice)?;
+    }
+    if let Some(doubt) = restore.compare_rings(&manifest.origin, &now) {
+        if options.rolls_back {
+            return Err(options.placement_refusal(&doubt));
+        }
+        // This keeps the node out of the stage `statements`, which then prints nothing.
+        return Ok(Outcome::skipped(format!(
+            "the node will be restored, but do not truncate: {doubt}"
+        )));
+    }
+    Ok(Outcome::done(match manifest.origin.schema_versions == now.schema_versions {
+        true if options.is_from_snapshot() => "the node has the snapshot",
+        true => "the backup matches this node",
+        false => "the backup matches this node; the schema has changed since the backup",
+    }))
+}
+
+/// Chooses the named tables with their views: `TRUNCATE` empties those, and `import` does not fill
+/// them.
+fn choose_files(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<(), Failure> {
+    let (node, options) = (restore.node, &restore.options);
+    let (wanted, mut keyspaces) =
+        (as_paths(options.transfer.names()), options.transfer.keyspaces.clone());
+    restore.step("choose_files").env("WANTED", &wanted).check()?;
+    if options.creates_tables() {
+        let live = node.host().keyspaces()?;
+        keyspaces.retain(|name| live.iter().any(|keyspace| keyspace.name == *name));
+    } else if options.transfer.tables.is_empty() {
+        return Ok(());
+    }
+    if !keyspaces.is_empty() {
+        let save = || answer(restore.step("save_live_schemas"));
+        with_snapshot(node, &restore.directories, &keyspaces, save)?;
+    }
+    let missing = if options.creates_tables() { restore.missing_tables()? } else { Vec::new() };
+    if options.old_name.is_some() && missing.is_empty() {
+        let why = format!("{} exists: give --as the name of a new table", wanted.replace('/', "."));
+        return Err(Failure::usage(why).for_argument("as"));
+    }
+    if options.old_name.is_some() || options.transfer.tables.is_empty() {
+        return Ok(());
+    }
+    let mut views = Vec::from_iter(restore.schema_report()?.unchosen_views().cloned());
+    if !missing.is_empty() {
+        views.extend(restore.saved_schema()?.iter().filter_map(|object| {
+            let name = |table: &str| format!("{}.{table}", object.keyspace);
+            let base = name(&TableSchema::parse(&object.statements)?.view?.base_table);
+            missing
+                .contains(&base)
+                .then(|| name(&object.name))
+                .filter(|view| !missing.contains(view))
+        }));
+    }
+    if !views.is_empty() {
+        let names = views.join(" ");
+        node.info(&format!("these views are restored too, if the backup has them: {names}"));
+        let call = restore.step("choose_files_with_views").env("WANTED", wanted);
+        call.env("VIEWS", as_paths(&views)).check()?;
+    }
+    Ok(())
+}
+
+/// Refuses nodes that have chosen different tables, or the snapshots of different statements.
+pub(crate) fn compare_nodes(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<(), Failure> {
+    let runs = restore.node.values::<Choice>("check")?;
+    let choices = Vec::from_iter(runs.into_iter().filter_map(|run| run.value));
+    match difference(&choices, restore.options.tag) {
+        Some(why) => Err(Failure::new("refused", why).with_remedy(Remedy::NewJob)),
+        None => Ok(()),
+    }
+}
+
+fn difference(choices: &[Choice], tag: &str) -> Option<&'static str> {
+    if choices.windows(2).any(|pair| pair[0].0 != pair[1].0) {
+        return Some("some tables were saved only on some nodes: name each table with --table");
+    }
+    let times = || choices.iter().flat_map(|(_, (first, last))| [*first, *last]);
+    let is_spread = times().max()? - times().min()? > SAME_STATEMENT_S;
+    (is_spread && ["truncated", "dropped"].contains(&tag)).then_some(
+        "the snapshots are from different times: give a whole name from `quorate list-snapshots`",
+    )
+}
+
+/// Runs the stage `download`.
+pub(crate) fn fetch(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Outcome, Failure> {
+    let (node, origin) = (restore.node, restore.manifest()?.origin);
+    let mut summary = "downloaded; all checksums match".to_owned();
+    node.progress("downloading and verifying");
+    match (&restore.store, &restore.options.source) {
+        (Some(store), _) => {
+            let backup = store.find(restore.options.tag)?;
+            let call = restore.step("download_data").env("PART", part_name(&origin.identity));
+            let mut damage = Damage::read(store, Damage::expect_in(&backup, call))?;
+            if let Some(old) = restore.options.old_name.as_ref().filter(|_| !damage.is_empty()) {
+                damage.tables = [old.clone()].into();
+            }
+            if !damage.is_empty() {
+                summary = damage.describe(&origin.address);
+                store.report_damage(&[]);
+                Acceptance::read(node)?.require(node, &summary)?;
+            }
+            Damage::save(node, [(origin.address, damage)].into())?;
+        }
+        (None, Source::Command(command)) => {
+            run_command(restore, ("download_data", command), &origin)?
+        }
+        (None, _) => {
+            restore.step("download_data").check()?;
+            summary = "took the snapshot's files".into();
+        }
+    }
+    if restore.options.rolls_back {
+        answer(restore.step("seal_download"))?;
+    }
+    Ok(Outcome::done(summary))
+}
+
+/// Returns what the downloads of all nodes lack.
+pub(crate) fn damage(
+    restore: &NodeRestore<'_, impl RestoreHost>,
+) -> Result<BTreeMap<String, Damage>, Failure> {
+    restore
+        .store
+        .as_ref()
+        .map_or(Ok(BTreeMap::new()), |_| Damage::of_stage(restore.node, "download"))
+}
+
+/// Checks that each range keeps a whole copy.
+pub(crate) fn judge_damage(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<(), Failure> {
+    let (node, options, damage) = (restore.node, &restore.options, damage(restore)?);
+    let Some(store) = restore.store.as_ref().filter(|_| !damage.is_empty()) else { return Ok(()) };
+    let mut names = options.saved_names().to_vec();
+    // This adds the views, which the operator has not named.
+    names.extend(damage.values().flat_map(|part| part.tables.iter().cloned()));
+    let losses = store.judge(&store.find(options.tag)?, &damage, &names)?;
+    if let Some(loss) = losses.first().filter(|_| options.rolls_back) {
+        let advice = "Nothing was truncated. Choose another backup, or leave out --roll-back";
+        return Err(
+            Failure::new("refused", format!("{loss}. {advice}")).with_remedy(Remedy::NewJob)
+        );
+    }
+    Acceptance::read(node)?.check_losses(node, &losses)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::difference;
+
+    #[test]
+    fn nodes_must_agree_on_tables_and_time() {
+        let with = |tables: &str, time, tag| {
+            difference(&[("a".into(), (0, 0)), (tables.into(), (time, time))], tag)
+        };
+        assert_eq!([with("a", 9, "truncated"), with("a", 9000, "weekly")], [None; 2]);
+        assert!(with("a", 9000, "truncated").unwrap().contains("different times"));
+        assert!(with("b", 0, "weekly").unwrap().contains("only on some nodes"));
+    }
+}

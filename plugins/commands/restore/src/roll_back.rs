@@ -1,0 +1,254 @@
+//! Runs the stages of `--roll-back` from `tables` on.
+//!
+//! No node returns to an earlier stage, and `load` needs the value of a finished `truncate`. So no
+//! truncation follows a load.
+use crate::{
+    node_restore::{NodeRestore, RestoreHost},
+    ring_digest::{digest, ring_line},
+    schema_report::SchemaReport,
+    stages::table_flags,
+    table_metrics::TableMetric,
+    truncation::ClusterTables,
+};
+use quorate_lifecycle::clear_snapshot;
+use quorate_membership::nodes;
+use quorate_node_data::{Origin, answer};
+use quorate_repair::embedded;
+use quorate_sdk::{Condition, CqlOptions, Failure, Node, Outcome, Remedy, ResultNote};
+
+/// A run's value has room for the names of this many tables.
+const MAX_REPAIRED_NAMES: usize = 25;
+
+/// The generation of a node's process, and its writes to all chosen tables and to their counters.
+type WriteCounts = (Option<u64>, u64, u64);
+
+/// Refuses early what would keep the tables from being truncated.
+pub(crate) fn check_cluster(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
+    if node.context().left_out > 0 {
+        return Err(new_job("a node was skipped, and a roll-back needs all nodes"));
+    }
+    let statement = "SELECT release_version FROM system.local";
+    require_all_nodes(node)?;
+    let answer = node.host().query(statement, &CqlOptions::default());
+    answer.map(drop).map_err(|error| Failure::from(error).because("a roll-back needs CQL"))
+}
+
+/// Returns the keys of all nodes, if each is up and takes part in the job.
+fn require_all_nodes(node: &Node<impl RestoreHost>) -> Result<Vec<String>, Failure> {
+    let (ring, targets) = (node.host().topology()?.nodes, node.targets());
+    if let Some(other) = ring.iter().find(|member| !targets.contains(&member.key)) {
+        return Err(new_job(&format!("{} is in the ring, but not in this job", other.key)));
+    }
+    for member in ring.iter().filter(|member| !nodes::is_normal(member)) {
+        if !node.host().refresh(&member.key).is_ok_and(|now| nodes::is_normal(&now)) {
+            let why = "is down, joining or leaving, and a roll-back needs all nodes up";
+            return Err(Failure::new("refused", format!("{} {why}", member.key)));
+        }
+    }
+    Ok(targets)
+}
+
+fn new_job(why: &str) -> Failure {
+    Failure::new("refused", format!("{why}: start a new job")).with_remedy(Remedy::NewJob)
+}
+
+/// Runs the stage `repair`, when the job's files are gone.
+pub(crate) fn repair(node: &Node<impl RestoreHost>) -> Result<Outcome, Failure> {
+    let names = node.value_of::<Vec<String>>("verify", &node.facts().key)?.value;
+    embedded::primary_ranges_of(node, &names.ok_or_else(|| new_job("the node was not loaded"))?)
+}
+
+pub(crate) struct RollBack<'a, H>(pub(crate) &'a NodeRestore<'a, H>);
+
+impl<H: RestoreHost> RollBack<'_, H> {
+    fn safety_snapshot(&self) -> String {
+        format!("before-restore-{}", self.0.node.context().job)
+    }
+
+    fn undo_command(&self) -> String {
+        let transfer = &self.0.options.transfer;
+        // The snapshot has only the chosen tables, so their keyspaces mean the same.
+        let names = if transfer.names().len() > 5 { &transfer.keyspaces } else { transfer.names() };
+        let (tag, flags) = (self.safety_snapshot(), table_flags(names));
+        format!("`quorate restore --roll-back --snapshot {tag}{flags}`")
+    }
+
+    fn ring(&self) -> Result<String, Failure> {
+        let keyspaces = self.0.options.transfer.keyspaces.iter();
+        let lines = keyspaces.map(|keyspace| ring_line(self.0.node.host(), keyspace));
+        Ok(lines.collect::<Result<Vec<_>, _>>()?.join("\n"))
+    }
+
+    /// Ends the stage `tables`: records the ring that was checked.
+    pub(crate) fn record(&self) -> Result<(), Failure> {
+        self.0.node.set_value(&digest(&self.ring()?))
+    }
+
+    /// Checks that files, ring and schema still bring all rows back.
+    fn check_again(&self) -> Result<SchemaReport, Failure> {
+        let (restore, node) = (self.0, self.0.node);
+        answer(restore.step("check_download"))?;
+        let now = Origin::ask(node)?;
+        restore.check_formats(&restore.checked_manifest(&now, false)?, &now)?;
+        if node.value_of("tables", &node.facts().key)?.value != Some(digest(&self.ring()?)) {
+            return Err(restore.options.ring_refusal());
+        }
+        restore.find_tables()?;
+        let report = restore.schema_report()?;
+        report.require_whole().map(|()| report)
+    }
+
+    fn on_all_nodes(&self, report: &SchemaReport) -> Result<ClusterTables<'_, H>, Failure> {
+        let node = self.0.node;
+        Ok(ClusterTables { node, keys: require_all_nodes(node)?, tables: report.tables() })
+    }
+
+    /// One run watches all nodes, so that a retry counts all of them anew.
+    pub(crate) fn quiet(&self) -> Result<Outcome, Failure> {
+        let cluster = self.on_all_nodes(&self.0.schema_report()?)?;
+        self.0.node.set_value(&cluster.require_quiet(self.0.options.quiet_ms)?)?;
+        Ok(Outcome::done("all nodes are up, and no write has arrived"))
+    }
+
+    fn write_counts(&self, report: &SchemaReport) -> Result<WriteCounts, Failure> {
+        let (node, tables, counters) = (self.0.node, report.tables(), report.counter_tables());
+        let counts = TableMetric::Writes.read(node, &node.facts().key, &tables)?;
+        let of_counters = tables.iter().zip(&counts).filter(|(name, _)| counters.contains(name));
+        let generation = node.refresh()?.live.and_then(|live| live.generation);
+        Ok((generation, counts.iter().sum(), of_counters.map(|(_, count)| count).sum()))
+    }
+
+    pub(crate) fn snapshot(&self) -> Result<Outcome, Failure> {
+        let (node, tag) = (self.0.node, self.safety_snapshot());
+        if node.context().left_out > 0 {
+            return Err(new_job("a node was skipped, so nothing is truncated"));
+        }
+        let report = self.check_again()?;
+        // A stream brings rows without counting them as writes.
+        embedded::check_node(node)?;
+        for condition in [Condition::NoStreams {}, Condition::SchemaAgreed {}] {
+            node.wait(condition, Some(30_000))?;
+        }
+        node.set_value(&self.write_counts(&report)?)?;
+        if node.context().attempt > 1 {
+            clear_snapshot(node, &tag, &self.0.directories)?;
+        }
+        let tables = report.tables().join(",");
+        node.nodetool(["snapshot", "-t", &tag, "-kt", &tables]).internal().check()?;
+        answer(self.0.step("label_snapshot").env("SAFETY", &tag).env("RING", self.ring()?))?;
+        if node.context().target_index == 0 {
+            node.print(format!("The safety snapshot is {tag}."))?;
+        }
+        Ok(Outcome::done(format!("took the snapshot {tag}")))
+    }
+
+    pub(crate) fn truncate(&self) -> Result<Outcome, Failure> {
+        let (restore, node) = (self.0, self.0.node);
+        let state = answer(restore.step("truncation_state"))?;
+        if state.trim_end().ends_with("ended") {
+            node.set_value(&true)?;
+            return Ok(Outcome::done("the tables were truncated before"));
+        }
+        if node.values::<WriteCounts>("snapshot")?.iter().any(|run| run.value.is_none()) {
+            return Err(new_job("a node has no safety snapshot, so nothing is truncated"));
+        }
+        let has_begun = state.trim_end().ends_with("begun");
+        let report = if has_begun { restore.schema_report()? } else { self.check_again()? };
+        let cluster = self.on_all_nodes(&report)?;
+        if has_begun {
+            cluster.require_quiet(restore.options.quiet_ms)?;
+            cluster.wait_for_truncations()?;
+        } else {
+            let checked = node.values::<u64>("quiet")?.into_iter().find_map(|run| run.value);
+            if checked != Some(cluster.write_count()?) {
+                return Err(new_job(
+                    "nothing is truncated, because a write has arrived or a node has restarted \
+                     since the check, and the safety snapshot may lack rows",
+                ));
+            }
+            answer(restore.step("begin_truncation"))?;
+        }
+        restore.reset_repairs()?;
+        let bases = report.base_tables();
+        cluster.truncate(&bases)?;
+        answer(restore.step("end_truncation"))?;
+        node.set_value(&true)?;
+        Ok(Outcome::done(format!("tables truncated: {}", bases.len())))
+    }
+
+    pub(crate) fn load(&self) -> Result<Outcome, Failure> {
+        if !self.0.node.values::<bool>("truncate")?.iter().any(|run| run.value.is_some()) {
+            let why = format!(
+                "the truncation was skipped, so the tables may be half empty. Roll back again, or \
+                 get the old rows back with {}",
+                self.undo_command()
+            );
+            return Err(Failure::new("refused", why).with_remedy(Remedy::NewJob));
+        }
+        answer(self.0.step("end_truncation"))?;
+        self.0.load()
+    }
+
+    /// Reports writes as findings, because the job must still go on to the repair.
+    pub(crate) fn verify(&self) -> Result<Outcome, Failure> {
+        let (node, report, tag) = (self.0.node, self.0.schema_report()?, self.safety_snapshot());
+        let (transfer, tables) = (&self.0.options.transfer, report.tables());
+        let is_short = tables.len() <= MAX_REPAIRED_NAMES;
+        node.set_value(if is_short { &tables } else { &transfer.keyspaces })?;
+        node.note(ResultNote::product(format!("rolled back to {}", self.0.options.tag)));
+        node.note(ResultNote::next_step(format!("to undo it, run {}", self.undo_command())));
+        node.note(ResultNote::next_step(format!(
+            "when you are sure, run `quorate clear-snapshots --tag {tag}`, and clear Cassandra's \
+             own truncated-… snapshots of these tables"
+        )));
+        if node.context().left_out > 0 && node.context().target_index == 0 {
+            node.add_finding(
+                "a skipped node was emptied but not loaded, so reads miss rows. Roll back again \
+                 when all nodes are up",
+            )?;
+        }
+        let before = node.value_of::<WriteCounts>("snapshot", &node.facts().key)?.value;
+        let Some(problem) = describe_writes(before, self.write_counts(&report)?) else {
+            return Ok(Outcome::done("no write has arrived"));
+        };
+        node.add_finding(format!(
+            "{problem}. Stop all clients of the tables, and roll back again"
+        ))?;
+        node.note(ResultNote::partial("the tables may differ from the restored state"));
+        Ok(Outcome::done(problem))
+    }
+}
+
+fn describe_writes(before: Option<WriteCounts>, now: WriteCounts) -> Option<&'static str> {
+    let (generation, writes, counter_writes) = now;
+    let Some((_, old_writes, old_counter_writes)) = before.filter(|old| old.0 == generation) else {
+        return Some(
+            "the node restarted during the roll-back, so writes cannot be ruled out. A counter \
+             that was written has lost its restored value",
+        );
+    };
+    if counter_writes != old_counter_writes {
+        return Some(
+            "counters were written during the roll-back, and may have lost their restored value. \
+             No repair corrects that",
+        );
+    }
+    (writes != old_writes).then_some(
+        "writes or read repairs arrived during the roll-back. Each write is lost, or hides the \
+         restored row",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::describe_writes;
+
+    #[test]
+    fn writes_counters_and_restarts_are_told_apart() {
+        let describe = |now| describe_writes(Some((Some(1), 5, 2)), now);
+        assert_eq!(describe((Some(1), 5, 2)), None);
+        assert!(describe((Some(1), 6, 2)).unwrap().starts_with("writes"));
+        assert!(describe((Some(1), 6, 3)).unwrap().starts_with("counters"));
+        assert!(describe((Some(2), 5, 2)).unwrap().contains("restarted"));
+    }
+}

@@ -1,0 +1,44 @@
+# The steps of --roll-back, after restore.sh. SAFETY is the name of the safety snapshot, and RING
+# has a line `KEYSPACE DIGEST` for each keyspace.
+# shellcheck disable=SC2154 # $work is set by restore.sh.
+
+# Hashing terabytes again would keep the clients stopped for hours. Cassandra rewrites two kinds of
+# files in place, which a snapshot shares with the live table.
+describe_download() {
+    find "$work/data" -type f ! -name '*-TOC.txt' ! -name '*-Summary.db' -printf '%P %s %T@ %i\n' | sort
+}
+
+seal_download() { describe_download >"$work/sealed"; }
+
+check_download() {
+    [ ! -f "$work/truncated" ] || fail "this job has already truncated the tables: start a new job"
+    describe_download | cmp -s - "$work/sealed" ||
+        fail "the files in $work/data have changed or are gone. Nothing was truncated: start a new job"
+}
+
+# Checks that each table has the safety snapshot, and records the ring there for a later restore.
+label_snapshot() {
+    while read -r table live; do
+        label=
+        for data; do
+            [ ! -f "$data/$live/snapshots/$SAFETY/manifest.json" ] || label=$data/$live/snapshots/$SAFETY/quorate.ring
+        done
+        [ -n "$label" ] || fail "Cassandra has made no snapshot $SAFETY of $table"
+        echo "$RING" | grep "^${table%/*} " >"$label"
+    done <"$work/live"
+}
+
+# The marks outlive the attempts of a stage, and also stop an older copy of the job.
+truncation_state() {
+    [ -f "$work/sealed" ] || fail "the download in $work is gone: start a new job"
+    if [ -f "$work/truncated" ]; then echo ended; elif [ -f "$work/truncating" ]; then echo begun; fi
+}
+
+put_mark() {
+    : >"$work/$1"
+    sync "$work/$1" "$work"
+}
+
+begin_truncation() { put_mark truncating; }
+
+end_truncation() { put_mark truncated; }

@@ -1,0 +1,43 @@
+//! The stages of `--roll-back` that follow the download and its checks.
+use quorate_sdk::{AfterFailure, Stage};
+
+const QUESTION: &str = "The tables and their views will be emptied and loaded again, so all later \
+                        writes are lost. Stop the clients of these tables now, until the stage \
+                        repair begins. A safety snapshot keeps the present rows";
+const HALF_DONE: &str = "The tables may be empty or lack rows. Keep their clients stopped, and \
+                         retry; do not skip a node. To get the old rows back instead, roll back \
+                         with --snapshot and the name before-restore-ID, with this job's id.";
+
+/// From `truncate` to `load` the tables lack rows, so no health check may hold these stages.
+pub(crate) fn stages() -> [Stage; 7] {
+    let half_done = |stage| Stage { if_stopped: Some(HALF_DONE.into()), ..stage };
+    [
+        Stage {
+            no_way_back: Some(QUESTION.into()),
+            once: true,
+            ..Stage::at_once("quiet", "Check that all nodes are up, and that writes have stopped")
+        },
+        Stage {
+            refresh: true,
+            ..Stage::at_once("snapshot", "Check ring, schema and files; take a safety snapshot")
+        },
+        half_done(Stage {
+            once: true,
+            refresh: true,
+            ..Stage::at_once("truncate", "Empty the tables on all nodes")
+        }),
+        half_done(Stage::at_once("load", "Load the SSTables")),
+        Stage::at_once("verify", "Check that nothing was written meanwhile"),
+        Stage::at_once("clear", "Remove the downloaded files"),
+        Stage {
+            claims: true,
+            refresh: true,
+            after_failure: AfterFailure::GoOn,
+            if_stopped: Some(
+                "The tables are loaded. Their replicas may differ until `quorate repair` has run."
+                    .into(),
+            ),
+            ..Stage::at_once("repair", "Repair the tables; their clients may run again")
+        },
+    ]
+}

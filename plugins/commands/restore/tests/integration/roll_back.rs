@@ -1,0 +1,226 @@
+//! `--roll-back`, `--snapshot` and `--as`, on a node in a temporary directory.
+use command_restore::{plan, run};
+use quorate_node_data::testing::Machine;
+use quorate_sdk::{Args, Node, PlanContext, RunContext, testing::facts};
+use serde_json::{Value, json};
+
+/// `writes` holds the write count. While `writer` exists, each read raises it. While `late` exists,
+/// a TRUNCATE is still running, which ends after the next look at the thread pools.
+const CASSANDRA: &str = r#"
+    echo 'CREATE TABLE shop.carts (id int PRIMARY KEY, v int)
+        WITH ID = 01 AND cdc = false;' >d1/shop/carts-01/schema.cql
+    touch d1/shop/carts-01/nb-1-big-Statistics.db d2/shop/carts-01/nb-2-big-Statistics.db sent
+    echo 0 >writes
+    for verb in no-repair no-streams schema-agreed invalidatecountercache; do
+        echo 'exit 0' >before-$verb
+    done
+    cat >cql <<'END'
+    case $1 in SELECT*) exit ;; esac
+    echo "$1" >>sent
+    [ ! -f on-change ] || . ./on-change
+    case $1 in TRUNCATE*) rm -f d?/shop/*/nb-* ;; esac
+END
+    cat >'bin/{quorate:nodetool}' <<'END'
+#!/bin/sh
+    if [ $1 = tpstats ]; then
+        if [ -f late ]; then rm late d?/shop/*/nb-*; active=1; fi
+        exec echo MutationStage ${active-0} 0
+    fi
+    [ ! -f writer ] || echo $(($(cat writes) + 1)) >writes
+    printf 'Keyspace: shop\n'
+    printf '\t\t%s: %s\n' Table carts 'Local write count' $(cat writes) 'Memtable cell count' 0 \
+        'SSTable count' $(ls d?/shop/carts-01 | grep -c Data)
+END
+    chmod +x bin/*"#;
+
+const CHECKS: &str = "check download schema tables";
+const ROLL_BACK: &str = "quiet snapshot truncate load verify";
+const SCHEMA: &str = "d1/shop/carts-01/schema.cql";
+
+struct Job {
+    machine: Machine,
+    arguments: Value,
+}
+
+impl Job {
+    /// Prepares a roll-back to the snapshot `old`, which is taken after this line of shell.
+    fn new(change: &str) -> Self {
+        let arguments = json!({"snapshot": "old", "roll-back": true, "table": ["shop.carts"]});
+        let job = Self { machine: Machine::default(), arguments };
+        job.sh(&format!("{CASSANDRA}\n{change}"));
+        job.snapshot("old");
+        job
+    }
+
+    fn sh(&self, line: &str) -> String {
+        self.machine.sh(line)
+    }
+
+    fn snapshot(&self, tag: &str) {
+        self.machine.node("any").nodetool(["snapshot", "-t", tag]).check().unwrap();
+    }
+
+    fn args(&self) -> Args {
+        Args::new(serde_json::from_value(self.arguments.clone()).unwrap())
+    }
+
+    fn run(&self, stages: &str) {
+        for stage in stages.split(' ') {
+            let result = run(&self.machine.node(stage), &self.args());
+            assert!(result.is_ok(), "{stage}: {result:?}");
+        }
+    }
+
+    fn assert_refused(&self, stage: &str, why: &str) {
+        let message = run(&self.machine.node(stage), &self.args()).unwrap_err().message;
+        assert!(message.contains(why), "{stage}: {message}");
+    }
+}
+
+#[test]
+fn safety_snapshot_has_the_replaced_rows_and_the_ring() {
+    let mut job = Job::new(":");
+    job.sh("cd d1/shop/carts-01; echo new | tee nb-3-big-Data.db nb-3-big-Statistics.db");
+    job.run(&format!("{CHECKS} {ROLL_BACK}"));
+    assert_eq!(job.sh("cat loaded/shop.carts/*Data.db"), "one\ntwo");
+    assert!(
+        job.sh("cat reports").contains("restored") && !job.sh("cat report").contains("Finding")
+    );
+
+    // An older copy of the job neither truncates again nor replaces the snapshot.
+    job.run("truncate");
+    job.assert_refused("snapshot", "already truncated");
+    job.run("clear");
+    job.assert_refused("truncate", "is gone");
+    assert_eq!(job.sh("cat sent"), r#"TRUNCATE "shop"."carts""#);
+
+    job.arguments["snapshot"] = json!("before-restore-job");
+    job.run("check download");
+    assert_eq!(job.sh("cat d1/.quorate-*/backups/data/shop/carts/*Data.db"), "one\ntwo\nnew");
+    job.sh("printf 1 >start");
+    job.assert_refused("check", "the ring has changed since the snapshot");
+}
+
+#[test]
+fn changes_since_the_check_prevent_the_truncation() {
+    let job = Job::new(":");
+    job.run(CHECKS);
+    let other_schema = format!("sed -i 's/v int/w int/' {SCHEMA}");
+    let view = "mkdir d1/shop/v-02; echo 'CREATE MATERIALIZED VIEW shop.v AS SELECT * FROM
+        shop.carts PRIMARY KEY (v, id);' >d1/shop/v-02/schema.cql";
+    for (change, undo, stage, why) in [
+        (": >writer", "rm writer", "quiet", "writes still arrive in shop.carts"),
+        ("rm up", ": >up", "quiet", "needs all nodes up"),
+        ("printf 1 >start", "printf 3 >start", "snapshot", "the ring has changed"),
+        (view, "rm -r d1/shop/v-02", "snapshot", "shop.v: the view was not saved"),
+        (&other_schema, &format!("sed -i s/w/v/ {SCHEMA}"), "snapshot", "column v is missing"),
+        (":", ":", "truncate", "no safety snapshot"),
+        (":", ":", "load", "the truncation was skipped"),
+    ] {
+        job.sh(change);
+        job.assert_refused(stage, why);
+        job.sh(undo);
+    }
+    let usual = job.machine.node("snapshot");
+    let skipping = RunContext { left_out: 1, ..usual.context().clone() };
+    let node = Node::new(&job.machine, usual.facts().clone(), skipping);
+    assert!(run(&node, &job.args()).unwrap_err().message.contains("skipped"));
+    job.run("quiet snapshot");
+    job.sh("echo 99 >writes");
+    job.assert_refused("truncate", "a write has arrived");
+    job.sh("rm d1/.quorate-*/backups/data/shop/carts/nb-2-big-Data.db");
+    job.assert_refused("truncate", "have changed or are gone");
+    assert_eq!(job.sh("cat sent"), "");
+}
+
+#[test]
+fn truncation_is_awaited_and_counter_write_is_reported() {
+    let job = Job::new(&format!("sed -i 's/v int/v counter/' {SCHEMA}"));
+    job.run(&format!("{CHECKS} quiet snapshot"));
+    job.sh("echo 'exit 0' >on-change");
+    job.assert_refused("truncate", "has left rows in shop.carts");
+    job.sh("echo ': >late; echo cql-unavailable; exit 1' >on-change");
+    job.run("truncate");
+    job.sh("test ! -e late; echo 1 >writes");
+    job.run("load verify");
+    assert!(job.sh("cat report").contains("Finding(\"counters were written"));
+    job.sh("grep -x invalidatecountercache calls");
+}
+
+#[test]
+fn automatic_snapshot_is_found_by_another_nodes_name() {
+    let mut job = Job::new(":");
+    job.snapshot("truncated-1800000000000-carts");
+    job.snapshot("truncated-1800000900000-carts");
+    job.arguments["snapshot"] = json!("truncated");
+    job.assert_refused("check", "several snapshots of shop.carts fit");
+    job.arguments["snapshot"] = json!("truncated-1800000400000-carts");
+    job.assert_refused("check", "has no snapshot");
+    job.arguments["snapshot"] = json!("truncated-1800000900042-carts");
+    job.run("check");
+    job.sh("rm d2/shop/*/snapshots/*900000-carts/nb-2-big-Data.db");
+    job.assert_refused("check", "it lacks nb-2-big-Data.db");
+}
+
+#[test]
+fn dropped_table_and_copy_are_created_without_the_old_id() {
+    for (name, change) in
+        [("copy", ":"), ("carts", "touch d1/shop/carts-01/dropped d2/shop/carts-01/dropped")]
+    {
+        let mut job = Job::new(":");
+        job.arguments = json!({"snapshot": "old", "table": ["shop.carts"]});
+        if name == "copy" {
+            job.arguments["as"] = json!("shop.copy");
+        }
+        let new = format!("d1/shop/{name}-09");
+        job.sh(&format!(
+            r#"{change}; echo 'mkdir {new}; echo "$1" >{new}/schema.cql' >on-change
+            sed -i '1i case $1 in *keyspaces) echo shop ;; esac' cql"#
+        ));
+        job.run(&format!("{CHECKS} load"));
+        let sent = job.sh("cat sent");
+        let start = format!(r#"CREATE TABLE IF NOT EXISTS "shop"."{name}" (id"#);
+        assert!(sent.starts_with(&start) && sent.ends_with("WITH cdc = false"), "{sent}");
+        assert_eq!(job.sh("ls loaded; cat loaded/*/*Data.db"), format!("shop.{name}\none\ntwo"));
+        job.arguments["as"] = json!(format!("shop.{name}"));
+        job.assert_refused("check", "give --as the name of a new table");
+    }
+}
+
+#[test]
+fn merge_advises_no_truncate_for_an_empty_table() {
+    let mut job = Job::new(":");
+    let upload = r#"mkdir -p "store/$REMOTE_DIR"; cp -R "$LOCAL_DIR/." "store/$REMOTE_DIR""#;
+    job.arguments = json!({"upload": upload});
+    for stage in ["snapshot", "upload"] {
+        command_backup::run(&job.machine.node(stage), &job.args()).unwrap();
+    }
+    let download = r#"cp -R "store/$REMOTE_DIR/." "$LOCAL_DIR""#;
+    job.arguments = json!({"tag": "backup-job", "download": download, "table": ["shop"]});
+    job.sh("rm d?/shop/*/nb-*");
+    job.run("check download tables statements");
+    job.sh("test ! -e d1/.quorate-restore-job/backups/truncate.cql");
+    job.sh(r#"sed -i "s/cell count' 0/cell count' 1/" bin/*nodetool*"#);
+    job.run("tables statements");
+    job.sh("grep ^TRUNCATE d1/.quorate-restore-job/backups/truncate.cql");
+}
+
+#[test]
+fn plan_refuses_what_cannot_be_rolled_back() {
+    for (flag, value, why) in [
+        ("stream", json!(true), "When that job stops before its load"),
+        ("other-ring", json!(true), "needs the ring of the backup"),
+        ("as", json!("shop.copy"), "--as cannot be used"),
+        ("as", json!("copy"), "--as takes KS.NAME"),
+        ("table", json!(["system_auth"]), "Cassandra's own keyspaces"),
+        ("snapshot", json!("a,.."), "not a valid snapshot name"),
+        ("tag", json!("t"), "on all nodes"),
+    ] {
+        let mut given =
+            json!({"tag": "t", "store": "file:///b", "roll-back": true, "table": ["shop.carts"]});
+        given[flag] = value;
+        let (arguments, nodes) = (serde_json::from_value(given).unwrap(), vec![facts("UN")]);
+        let failure = plan(&PlanContext { arguments, nodes, ..Default::default() }).unwrap_err();
+        assert!(failure.code == "usage" && failure.message.contains(why), "{failure}");
+    }
+}

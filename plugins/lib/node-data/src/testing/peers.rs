@@ -1,0 +1,37 @@
+//! The calls that concern other nodes. The test's node is the whole ring, and needs no repair.
+use super::{Machine, denied};
+use quorate_sdk::{
+    CallError, Finished, PeerScript, RemainingRanges, RepairQuery, RepairedRanges, Repairs,
+    Request, RingState, Script, Tunables,
+};
+use std::collections::BTreeMap;
+
+impl PeerScript for &Machine {
+    fn query_peer(
+        &self,
+        _: &str,
+        text: &[u8],
+        args: &[String],
+        request: &Request,
+    ) -> Result<Finished, CallError> {
+        self.run_script(text, args, request)
+    }
+}
+
+impl Repairs for &Machine {
+    fn add_repaired(&self, _: &RepairedRanges) -> Result<(), CallError> {
+        denied()
+    }
+    fn remaining(&self, _: &RepairQuery) -> Result<RemainingRanges, CallError> {
+        Ok(RemainingRanges::default())
+    }
+    fn ring(&self, _: bool) -> Result<RingState, CallError> {
+        Ok(RingState::default())
+    }
+}
+
+impl Tunables for &Machine {
+    fn changed(&self) -> Result<BTreeMap<String, serde_json::Value>, CallError> {
+        Ok(BTreeMap::new())
+    }
+}
