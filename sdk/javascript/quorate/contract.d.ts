@@ -49,6 +49,8 @@ export type Argument = {
   conflicts?: string[];
   /** The value that applies if the argument is not given. */
   default?: string;
+  /** The values of a single text with which the command has the role `drill`. */
+  drillValues?: string[];
   /** A heading below which `--help` only names the flag, to keep the page short. */
   heading?: string;
   /** Help, completion and forms leave the argument out. It still works. */
@@ -178,6 +180,8 @@ export type ArgumentRole =
   | 'confirmation'
   /** The flag with which a deletion removes the data for good. */
   | 'purges-data'
+  /** With this flag, a terminal asks before an irreversible stage, and then continues the job. */
+  | 'asks-to-continue'
   /** The flag with which the command deletes machines. */
   | 'deletes-machines'
   /**
@@ -186,7 +190,12 @@ export type ArgumentRole =
    */
   | 'maintenance-reason'
   /** The duration after which a maintenance is overdue. */
-  | 'maintenance-time';
+  | 'maintenance-time'
+  /**
+   * The secret key of the store. With the cluster's saved `store`, it gets the saved
+   * `encrypt-key-from`. Needs the permission `remote-secrets`.
+   */
+  | 'store-key';
 
 /** The new state of a backup. */
 export type BackupChange =
@@ -204,6 +213,10 @@ export type BackupContext = {
    * if an argument with `needs-approval` allows that.
    */
   hasApprovals?: boolean;
+  /** The `node` of the last drill that passed, so that the next can take another. */
+  lastDrilled?: string;
+  /** The `replication` map of each keyspace that is not local to a node, as in CQL. */
+  replication?: Record<string, Record<string, string>>;
   /** The job's ring, without an id. */
   ring?: RingRecord;
 };
@@ -215,6 +228,23 @@ export type BackupReport =
     event: 'made';
     /** `false` if the backup lacks keyspaces, tables or nodes, and so never counts. */
     complete: boolean;
+  }
+  /** Tables get old data, so the repairs that began before this report no longer count. */
+  | {
+    event: 'restored';
+    /** Each is `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables. */
+    tables?: string[];
+  }
+  /**
+   * This job, which has the role `drill`, begins to restore a node's part of a backup. The
+   * drill has passed once the job is done.
+   */
+  | {
+    event: 'drill';
+    /** The name of the backup. */
+    tag: string;
+    /** The address of the node whose part it is. */
+    node: string;
   }
   /** The state of earlier backups has changed. */
   | {
@@ -330,7 +360,12 @@ export type CommandRole =
    * Its work cannot be undone, unless an argument says that it only reads. A protected cluster
    * asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
    */
-  | 'irreversible';
+  | 'irreversible'
+  /**
+   * It tests a restore on its new hosts, which are its only targets and never join the ring.
+   * Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
+   */
+  | 'drill';
 
 /** A condition of the current node that `cluster.wait` can wait for. */
 export type Condition =
@@ -432,6 +467,15 @@ export type CqlRows = {
   warnings?: string[];
 };
 
+/**
+ * The data that each run of a stage sends or fetches. A plan shows its size and the expected
+ * time.
+ */
+export type DataTransfer = {
+  /** The limit that the command keeps on each node, if it has one. */
+  bytesPerSecond?: number;
+};
+
 /** The member `extra` of an error. */
 export type ErrorExtra = {
   /** The name of the command's argument that is at fault. */
@@ -507,11 +551,48 @@ export type Impact =
   /** The node stops serving for a while. */
   | 'down';
 
-/** The node and the time limit of a read over JMX. */
+/** An operation of one of Cassandra's MBeans. */
+export type JmxOperation =
+  /** Fails the repairs that the node coordinates, and forgets those in which it takes part. */
+  | {
+    operation: 'terminate-repairs';
+  }
+  /** Returns the number of repairs that the node coordinates or takes part in. It only reads. */
+  | {
+    operation: 'count-repairs';
+  }
+  /** Does what `nodetool import` does. Returns the directories that have failed. */
+  | {
+    operation: 'import-sstables';
+    /** The keyspace's name, without quotes. */
+    keyspace: string;
+    /** The table's name, without quotes. */
+    table: string;
+    /** The absolute path from which Cassandra moves the SSTables. */
+    directory: string;
+    /** Refuses SSTables with tokens that the node does not own. */
+    verifyTokens: boolean;
+  }
+  /** Does what `nodetool refresh` does. */
+  | {
+    operation: 'load-new-sstables';
+    /** The keyspace's name, without quotes. */
+    keyspace: string;
+    /** The table's name, without quotes. */
+    table: string;
+  }
+  /** Streams SSTables to the nodes that own their rows. */
+  | {
+    operation: 'bulk-load';
+    /** An absolute path that ends in `KEYSPACE/TABLE`. */
+    directory: string;
+  };
+
+/** The node and the time limit of a call over JMX. */
 export type JmxOptions = {
-  /** The key of the node to read. If absent, the current node. */
+  /** The key of the node. If absent, the current node. */
   node?: string;
-  /** The time limit in milliseconds. If absent, one minute. */
+  /** The time limit in milliseconds. If absent, a read has one minute, and a change 30 days. */
   timeoutMs?: number;
 };
 
@@ -600,6 +681,8 @@ export type Manifest = {
   healThrough?: string;
   /** The group, examples and hints of the command in the host's help. */
   help?: CommandHelp;
+  /** The names of the operations that it invokes through `jmx-change`. Others are denied. */
+  jmxOperations?: string[];
   /**
    * The names of the stages that may have less impact. They are shown at installation, because
    * the guard does not check a stage with the impact `none`.
@@ -1117,6 +1200,11 @@ export type Stage = {
   /** The topology is read again before the nodes are selected. */
   refresh?: boolean;
   /**
+   * The stage removes old backups, so the job cannot be undone. The job's own backup counts as
+   * soon as only such stages are left, even if they fail.
+   */
+  removesBackups?: boolean;
+  /**
    * A run may leave its node without a part of its data. If the host ends such a run, the node
    * stays out as after the code `STAYS_OUT`.
    */
@@ -1134,6 +1222,8 @@ export type Stage = {
   streams?: Streams;
   /** A one-line description for `quorate plan`. */
   summary?: string;
+  /** Each run sends or fetches its node's data. */
+  transfer?: DataTransfer;
   /** Nodes may have closed CQL ports in this stage, and count as healthy without them. */
   withoutClients?: boolean;
 };

@@ -118,6 +118,8 @@ ArgumentRole = Literal[
     "confirmation",
     # The flag with which a deletion removes the data for good.
     "purges-data",
+    # With this flag, a terminal asks before an irreversible stage, and then continues the job.
+    "asks-to-continue",
     # The flag with which the command deletes machines.
     "deletes-machines",
     # The reason in a maintenance mark, and never a program or a path. On a server, any text
@@ -125,6 +127,9 @@ ArgumentRole = Literal[
     "maintenance-reason",
     # The duration after which a maintenance is overdue.
     "maintenance-time",
+    # The secret key of the store. With the cluster's saved `store`, it gets the saved
+    # `encrypt-key-from`. Needs the permission `remote-secrets`.
+    "store-key",
 ]
 
 # One argument of a command.
@@ -144,6 +149,8 @@ _ArgumentOptional = TypedDict("_ArgumentOptional", {
     "conflicts": list[str],
     # The value that applies if the argument is not given.
     "default": str | None,
+    # The values of a single text with which the command has the role `drill`.
+    "drill-values": list[str],
     # A heading below which `--help` only names the flag, to keep the page short.
     "heading": str | None,
     # Help, completion and forms leave the argument out. It still works.
@@ -226,6 +233,10 @@ BackupContext = TypedDict("BackupContext", {
     # A server runs the job. The command should then remove a ring's last complete backup only
     # if an argument with `needs-approval` allows that.
     "has-approvals": bool,
+    # The `node` of the last drill that passed, so that the next can take another.
+    "last-drilled": str | None,
+    # The `replication` map of each keyspace that is not local to a node, as in CQL.
+    "replication": dict[str, dict[str, str]],
     # The job's ring, without an id.
     "ring": RingRecord,
 }, total=False)
@@ -237,6 +248,26 @@ BackupReportMade = TypedDict("BackupReportMade", {
     "event": Literal["made"],
     # `false` if the backup lacks keyspaces, tables or nodes, and so never counts.
     "complete": bool,
+})
+
+# Tables get old data, so the repairs that began before this report no longer count.
+_BackupReportRestoredRequired = TypedDict("_BackupReportRestoredRequired", {
+    "event": Literal["restored"],
+})
+_BackupReportRestoredOptional = TypedDict("_BackupReportRestoredOptional", {
+    # Each is `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
+    "tables": list[str],
+}, total=False)
+class BackupReportRestored(_BackupReportRestoredRequired, _BackupReportRestoredOptional): ...
+
+# This job, which has the role `drill`, begins to restore a node's part of a backup. The
+# drill has passed once the job is done.
+BackupReportDrill = TypedDict("BackupReportDrill", {
+    "event": Literal["drill"],
+    # The name of the backup.
+    "tag": str,
+    # The address of the node whose part it is.
+    "node": str,
 })
 
 # The state of earlier backups has changed.
@@ -255,6 +286,8 @@ class BackupReportChanged(_BackupReportChangedRequired, _BackupReportChangedOpti
 
 BackupReport = (
     BackupReportMade
+    | BackupReportRestored
+    | BackupReportDrill
     | BackupReportChanged
 )
 
@@ -383,6 +416,9 @@ CommandRole = Literal[
     # Its work cannot be undone, unless an argument says that it only reads. A protected cluster
     # asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
     "irreversible",
+    # It tests a restore on its new hosts, which are its only targets and never join the ring.
+    # Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
+    "drill",
 ]
 
 # A condition of the current node that `cluster.wait` can wait for.
@@ -511,6 +547,13 @@ CqlRows = TypedDict("CqlRows", {
     "warnings": list[str],
 }, total=False)
 
+# The data that each run of a stage sends or fetches. A plan shows its size and the expected
+# time.
+DataTransfer = TypedDict("DataTransfer", {
+    # The limit that the command keeps on each node, if it has one.
+    "bytes-per-second": int | None,
+}, total=False)
+
 # The step that helps after a failed run. It selects the advice at the end of a job, and
 # changes no decision of the scheduler.
 Remedy = Literal[
@@ -592,11 +635,60 @@ Impact = Literal[
     "down",
 ]
 
-# The node and the time limit of a read over JMX.
+# An operation of one of Cassandra's MBeans.
+
+# Fails the repairs that the node coordinates, and forgets those in which it takes part.
+JmxOperationTerminateRepairs = TypedDict("JmxOperationTerminateRepairs", {
+    "operation": Literal["terminate-repairs"],
+})
+
+# Returns the number of repairs that the node coordinates or takes part in. It only reads.
+JmxOperationCountRepairs = TypedDict("JmxOperationCountRepairs", {
+    "operation": Literal["count-repairs"],
+})
+
+# Does what `nodetool import` does. Returns the directories that have failed.
+JmxOperationImportSstables = TypedDict("JmxOperationImportSstables", {
+    "operation": Literal["import-sstables"],
+    # The keyspace's name, without quotes.
+    "keyspace": str,
+    # The table's name, without quotes.
+    "table": str,
+    # The absolute path from which Cassandra moves the SSTables.
+    "directory": str,
+    # Refuses SSTables with tokens that the node does not own.
+    "verify-tokens": bool,
+})
+
+# Does what `nodetool refresh` does.
+JmxOperationLoadNewSstables = TypedDict("JmxOperationLoadNewSstables", {
+    "operation": Literal["load-new-sstables"],
+    # The keyspace's name, without quotes.
+    "keyspace": str,
+    # The table's name, without quotes.
+    "table": str,
+})
+
+# Streams SSTables to the nodes that own their rows.
+JmxOperationBulkLoad = TypedDict("JmxOperationBulkLoad", {
+    "operation": Literal["bulk-load"],
+    # An absolute path that ends in `KEYSPACE/TABLE`.
+    "directory": str,
+})
+
+JmxOperation = (
+    JmxOperationTerminateRepairs
+    | JmxOperationCountRepairs
+    | JmxOperationImportSstables
+    | JmxOperationLoadNewSstables
+    | JmxOperationBulkLoad
+)
+
+# The node and the time limit of a call over JMX.
 JmxOptions = TypedDict("JmxOptions", {
-    # The key of the node to read. If absent, the current node.
+    # The key of the node. If absent, the current node.
     "node": str | None,
-    # The time limit in milliseconds. If absent, one minute.
+    # The time limit in milliseconds. If absent, a read has one minute, and a change 30 days.
     "timeout-ms": int | None,
 }, total=False)
 
@@ -703,6 +795,8 @@ _ManifestOptional = TypedDict("_ManifestOptional", {
     "heal-through": str | None,
     # The group, examples and hints of the command in the host's help.
     "help": CommandHelp,
+    # The names of the operations that it invokes through `jmx-change`. Others are denied.
+    "jmx-operations": list[str],
     # The names of the stages that may have less impact. They are shown at installation, because
     # the guard does not check a stage with the impact `none`.
     "lighter-stages": list[str],
@@ -1011,6 +1105,9 @@ _StageOptional = TypedDict("_StageOptional", {
     "receivers-only": bool,
     # The topology is read again before the nodes are selected.
     "refresh": bool,
+    # The stage removes old backups, so the job cannot be undone. The job's own backup counts as
+    # soon as only such stages are left, even if they fail.
+    "removes-backups": bool,
     # A run may leave its node without a part of its data. If the host ends such a run, the node
     # stays out as after the code `STAYS_OUT`.
     "risks-data": bool,
@@ -1025,6 +1122,8 @@ _StageOptional = TypedDict("_StageOptional", {
     "streams": Streams | None,
     # A one-line description for `quorate plan`.
     "summary": str,
+    # Each run sends or fetches its node's data.
+    "transfer": DataTransfer | None,
     # Nodes may have closed CQL ports in this stage, and count as healthy without them.
     "without-clients": bool,
 }, total=False)

@@ -59,6 +59,9 @@ type Argument struct {
 	// The value that applies if the argument is not given.
 	Default string `json:"default,omitzero"`
 
+	// The values of a single text with which the command has the role `drill`.
+	DrillValues []string `json:"drill-values,omitzero"`
+
 	// A heading below which `--help` only names the flag, to keep the page short.
 	Heading string `json:"heading,omitzero"`
 
@@ -224,6 +227,9 @@ const ArgumentRoleConfirmation = "confirmation"
 // The flag with which a deletion removes the data for good.
 const ArgumentRolePurgesData = "purges-data"
 
+// With this flag, a terminal asks before an irreversible stage, and then continues the job.
+const ArgumentRoleAsksToContinue = "asks-to-continue"
+
 // The flag with which the command deletes machines.
 const ArgumentRoleDeletesMachines = "deletes-machines"
 
@@ -233,6 +239,10 @@ const ArgumentRoleMaintenanceReason = "maintenance-reason"
 
 // The duration after which a maintenance is overdue.
 const ArgumentRoleMaintenanceTime = "maintenance-time"
+
+// The secret key of the store. With the cluster's saved `store`, it gets the saved
+// `encrypt-key-from`. Needs the permission `remote-secrets`.
+const ArgumentRoleStoreKey = "store-key"
 
 // The new state of a backup.
 type BackupChange string
@@ -252,17 +262,32 @@ type BackupContext struct {
 	// if an argument with `needs-approval` allows that.
 	HasApprovals bool `json:"has-approvals,omitzero"`
 
+	// The `node` of the last drill that passed, so that the next can take another.
+	LastDrilled string `json:"last-drilled,omitzero"`
+
+	// The `replication` map of each keyspace that is not local to a node, as in CQL.
+	Replication map[string]map[string]string `json:"replication,omitzero"`
+
 	// The job's ring, without an id.
 	Ring RingRecord `json:"ring,omitzero"`
 }
 
 // A fact for the history of a cluster.
 type BackupReport struct {
-	// One of `made`, `changed`.
+	// One of `made`, `restored`, `drill`, `changed`.
 	Event string `json:"event"`
 
 	// Only for `made`.
 	Complete *bool `json:"complete,omitzero"`
+
+	// Only for `restored`.
+	Tables []string `json:"tables,omitzero"`
+
+	// Only for `drill`.
+	Tag string `json:"tag,omitzero"`
+
+	// Only for `drill`.
+	Node string `json:"node,omitzero"`
 
 	// Only for `changed`.
 	Backups []int64 `json:"backups,omitzero"`
@@ -379,6 +404,10 @@ const CommandRoleOnlyReads = "only-reads"
 // asks for consent. Unlike a stage's `no-way-back`, this does not stop the job.
 const CommandRoleIrreversible = "irreversible"
 
+// It tests a restore on its new hosts, which are its only targets and never join the ring.
+// Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
+const CommandRoleDrill = "drill"
+
 // A condition of the current node that `cluster.wait` can wait for.
 type Condition struct {
 	// One of `healthy`, `state`, `left`, `mode`, `version`, `schema-agreed`, `no-streams`,
@@ -433,6 +462,13 @@ type CqlRows struct {
 
 	// Cassandra's warnings.
 	Warnings []string `json:"warnings,omitzero"`
+}
+
+// The data that each run of a stage sends or fetches. A plan shows its size and the expected
+// time.
+type DataTransfer struct {
+	// The limit that the command keeps on each node, if it has one.
+	BytesPerSecond *int64 `json:"bytes-per-second,omitzero"`
 }
 
 // The member `extra` of an error.
@@ -527,12 +563,31 @@ const ImpactLoad = "load"
 // The node stops serving for a while.
 const ImpactDown = "down"
 
-// The node and the time limit of a read over JMX.
+// An operation of one of Cassandra's MBeans.
+type JmxOperation struct {
+	// One of `terminate-repairs`, `count-repairs`, `import-sstables`, `load-new-sstables`,
+	// `bulk-load`.
+	Operation string `json:"operation"`
+
+	// Only for `import-sstables`, `load-new-sstables`.
+	Keyspace string `json:"keyspace,omitzero"`
+
+	// Only for `import-sstables`, `load-new-sstables`.
+	Table string `json:"table,omitzero"`
+
+	// Only for `import-sstables`, `bulk-load`.
+	Directory string `json:"directory,omitzero"`
+
+	// Only for `import-sstables`.
+	VerifyTokens *bool `json:"verify-tokens,omitzero"`
+}
+
+// The node and the time limit of a call over JMX.
 type JmxOptions struct {
-	// The key of the node to read. If absent, the current node.
+	// The key of the node. If absent, the current node.
 	Node string `json:"node,omitzero"`
 
-	// The time limit in milliseconds. If absent, one minute.
+	// The time limit in milliseconds. If absent, a read has one minute, and a change 30 days.
 	TimeoutMS *int64 `json:"timeout-ms,omitzero"`
 }
 
@@ -633,6 +688,9 @@ type Manifest struct {
 
 	// The group, examples and hints of the command in the host's help.
 	Help CommandHelp `json:"help,omitzero"`
+
+	// The names of the operations that it invokes through `jmx-change`. Others are denied.
+	JmxOperations []string `json:"jmx-operations,omitzero"`
 
 	// The names of the stages that may have less impact. They are shown at installation, because
 	// the guard does not check a stage with the impact `none`.
@@ -1169,6 +1227,10 @@ type Stage struct {
 	// The topology is read again before the nodes are selected.
 	Refresh bool `json:"refresh,omitzero"`
 
+	// The stage removes old backups, so the job cannot be undone. The job's own backup counts as
+	// soon as only such stages are left, even if they fail.
+	RemovesBackups bool `json:"removes-backups,omitzero"`
+
 	// A run may leave its node without a part of its data. If the host ends such a run, the node
 	// stays out as after the code `STAYS_OUT`.
 	RisksData bool `json:"risks-data,omitzero"`
@@ -1188,6 +1250,9 @@ type Stage struct {
 
 	// A one-line description for `quorate plan`.
 	Summary string `json:"summary,omitzero"`
+
+	// Each run sends or fetches its node's data.
+	Transfer *DataTransfer `json:"transfer,omitzero"`
 
 	// Nodes may have closed CQL ports in this stage, and count as healthy without them.
 	WithoutClients bool `json:"without-clients,omitzero"`
