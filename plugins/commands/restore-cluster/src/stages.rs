@@ -21,9 +21,9 @@ const WHILE_CLOSED: &str = "the nodes that run serve no client, and lack the row
 pub fn manifest() -> Manifest {
     let required = |name, help| Argument { required: true, ..argument(name, Text, help) };
     let mut arguments = vec![
-        required("name", "Name under which the cluster is saved, for --cluster")
+        required("name", "Name under which the cluster is saved")
             .with_role(ArgumentRole::SavedName),
-        required("tag", "Tag of the backup, or latest; see `quorate backups list`")
+        required("tag", "A tag from `quorate backups list`, or latest")
             .with_value_name("TAG")
             .with_role(ArgumentRole::Identifier),
     ];
