@@ -68,7 +68,7 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return lockRole(node, args)
 	case "jmx-change":
 		count := quorate.JMXOperation{Operation: "count-repairs"}
-		return quorate.Done(fmt.Sprint(must(quorate.InvokeJMX[int64](node, count, quorate.JMXOptions{})))), nil
+		return quorate.Done(fmt.Sprint(must(quorate.InvokeJMX[int64](node, count, quorate.JMXOptions{}))))
 	case "jmx":
 		return readBeans(node)
 	case "machines":
