@@ -62,13 +62,15 @@ impl UserTable {
     }
 
     /// Returns the tables that each user keyspace begins with.
-    pub(crate) fn initial(spec: &SimSpec) -> Vec<(&'static str, Self)> {
+    pub(crate) fn initial(spec: &SimSpec) -> Vec<(String, Self)> {
         let table = |column: &str| Self {
             columns: vec![("id".into(), UserType::Int), (column.into(), UserType::Text)],
             is_stored: spec.stores_rows,
             ..Self::default()
         };
-        STORED_TABLES.map(|(name, column, _)| (name, table(column))).into()
+        let first = STORED_TABLES.map(|(name, column, _)| (name.to_owned(), table(column)));
+        let extra = (1..=spec.extra_tables).map(|at| (format!("extra_{at}"), table("name")));
+        first.into_iter().chain(extra).collect()
     }
 
     /// Returns the part of its `CREATE TABLE` that follows the name.
@@ -101,7 +103,7 @@ impl Schema {
         let keyspaces = &spec.keyspaces;
         let tables = keyspaces.iter().filter(|it| !it.is_system()).flat_map(|keyspace| {
             let tables = UserTable::initial(spec).into_iter();
-            tables.map(|(name, table)| ((keyspace.name.clone(), name.to_owned()), table))
+            tables.map(|(name, table)| ((keyspace.name.clone(), name), table))
         });
         Self {
             keyspaces: keyspaces.iter().cloned().zip(ranges).map(Arc::new).collect(),

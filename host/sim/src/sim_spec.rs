@@ -54,6 +54,8 @@ pub struct SimSpec {
     /// Whether CQL reads and writes the SSTables of `customers` and `orders`; this needs
     /// `data_directories`. Otherwise those files name their node, and CQL keeps rows in memory.
     pub stores_rows: bool,
+    /// The number of tables in each user keyspace beside those two, named from `extra_1` on.
+    pub extra_tables: usize,
 }
 
 /// The CQL ports. A tunnel through a node's SSH server reaches any node's address, port 9042.
@@ -272,6 +274,7 @@ impl SimSpec {
             spares: 0,
             spares_installed: true,
             stores_rows: false,
+            extra_tables: 0,
         }
     }
 

@@ -33,6 +33,9 @@ pub(crate) struct DemoArgs {
     /// With --keep-running: only start the cluster, without the rolling restart
     #[arg(long, requires = "keep_running")]
     pub(crate) no_restart: bool,
+    /// Empty tables to add to the keyspace `shop`, for benchmarks
+    #[arg(long, hide = true, default_value_t = 0)]
+    pub(crate) extra_tables: u16,
     #[command(flatten)]
     pub(crate) show: DisplayArgs,
 }

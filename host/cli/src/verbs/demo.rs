@@ -32,6 +32,7 @@ pub(crate) async fn demo(args: DemoArgs) -> Result<u8, EngineError> {
     let mut spec = demo_spec(layout, &args.name, args.rf.into());
     spec.version = args.cassandra_version.into();
     spec.vnodes = args.vnodes.into();
+    spec.extra_tables = args.extra_tables.into();
     if !args.keep_running {
         (spec.data_directories, spec.spares, spec.stores_rows) = (0, 0, false);
     }

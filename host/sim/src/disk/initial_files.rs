@@ -97,6 +97,7 @@ impl NodeDisk {
 fn tables(spec: &SimSpec) -> Vec<DiskTable> {
     let mut random = SeededRng::new(spec.seed);
     let (mut tables, known) = (Vec::new(), UserTable::initial(spec));
+    let user_tables = Vec::from_iter(known.iter().rev().map(|own| own.0.as_str()));
     for keyspace in &spec.keyspaces {
         let names: &[&str] = match keyspace.name.as_str() {
             "system" => &["local"],
@@ -104,13 +105,14 @@ fn tables(spec: &SimSpec) -> Vec<DiskTable> {
             "system_auth" => &["roles"],
             "system_distributed" => &["repair_history"],
             "system_traces" => &["sessions"],
-            _ => &["orders", "customers"],
+            _ => &user_tables,
         };
         for name in names {
             let id = random.uuid(1).replace('-', "");
             let folder = Path::new(&keyspace.name).join(format!("{name}-{id}"));
             let stored = known.iter().find(|own| own.0 == *name && own.1.is_stored);
             let definition = stored.map(|own| own.1.to_cql());
+            let name = (*name).to_owned();
             tables.push(DiskTable { keyspace: keyspace.name.clone(), name, folder, definition });
         }
     }

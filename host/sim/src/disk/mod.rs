@@ -44,7 +44,7 @@ struct ProcessState {
 #[derive(Debug)]
 pub(crate) struct DiskTable {
     pub(crate) keyspace: String,
-    pub(crate) name: &'static str,
+    pub(crate) name: String,
     /// `KEYSPACE/NAME-ID`, below every data directory.
     folder: PathBuf,
     /// The columns and options as CQL, if the files hold rows that CQL can see.
@@ -202,7 +202,7 @@ mod tests {
     fn empty_disk(home: &tempfile::TempDir) -> NodeDisk {
         let local = DiskTable {
             keyspace: "system".into(),
-            name: "local",
+            name: "local".into(),
             folder: "system/l".into(),
             definition: None,
         };
@@ -213,6 +213,16 @@ mod tests {
             counter_tables: Mutex::default(),
             process: Mutex::default(),
         }
+    }
+
+    #[test]
+    fn extra_tables_are_on_the_disk() {
+        let home = tempfile::tempdir().unwrap();
+        let mut spec = crate::SimSpec { extra_tables: 2, ..crate::SimSpec::default() };
+        spec.keyspaces = vec![crate::KeyspaceSpec::network_topology("shop", &[("dc1", 1)])];
+        let disk = NodeDisk::new(home.path().into(), &spec).unwrap();
+        let names = BTreeSet::from_iter(disk.tables.iter().map(|table| table.name.as_str()));
+        assert_eq!(names, BTreeSet::from(["customers", "orders", "extra_1", "extra_2"]));
     }
 
     #[test]

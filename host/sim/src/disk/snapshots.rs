@@ -37,7 +37,7 @@ impl NodeDisk {
     pub(crate) fn snapshot(&self, table: &DiskTable, tag: &str) -> io::Result<()> {
         // Cassandra joins the path as text, so an absolute tag stays below the table's folder.
         let tag = tag.trim_start_matches('/');
-        let sstables = self.sstables(&table.keyspace, table.name);
+        let sstables = self.sstables(&table.keyspace, &table.name);
         for file in sstables.iter().flat_map(|data| components(data)) {
             let folder = file.with_file_name("snapshots").join(tag);
             fs::create_dir_all(&folder)?;
@@ -49,7 +49,7 @@ impl NodeDisk {
         fs::write(folder.join("manifest.json"), format!("{{\"files\":{names:?}}}\n"))?;
         let DiskTable { keyspace, name, .. } = table;
         if !keyspace.starts_with("system") {
-            let has_counters = self.counter_tables().contains(&(keyspace.clone(), (*name).into()));
+            let has_counters = self.counter_tables().contains(&(keyspace.clone(), name.clone()));
             let counter = if has_counters { ",\n    hits counter\n" } else { "" };
             let plain = format!("(id text PRIMARY KEY{counter});");
             let definition = table.definition.as_ref().unwrap_or(&plain);

@@ -85,7 +85,7 @@ impl NodeDisk {
     /// Writes a table's SSTables anew: all, or those of an older format.
     pub(crate) fn rewrite(&self, table: &DiskTable, all: bool) -> io::Result<()> {
         let format = self.process().format;
-        for old in self.sstables(&table.keyspace, table.name) {
+        for old in self.sstables(&table.keyspace, &table.name) {
             if all || format_of(&old) != format {
                 self.adopt(&old, old.with_file_name(self.next_name(table, format)))?;
             }
@@ -95,8 +95,9 @@ impl NodeDisk {
 
     /// Moves the SSTables of a folder into the table. Unreadable formats are ignored silently.
     pub(crate) fn import(&self, table: &DiskTable, folder: &Path) -> io::Result<()> {
-        for data in data_files(folder).into_iter().filter(|data| self.can_read(data)) {
-            let name = self.next_name(table, format_of(&data));
+        let readable = data_files(folder).into_iter().filter(|data| self.can_read(data));
+        for (data, generation) in readable.zip(self.next_generation(table)..) {
+            let name = data_name(format_of(&data), generation);
             self.adopt(&data, self.folders(table)[0].join(name))?;
         }
         Ok(())
@@ -104,13 +105,11 @@ impl NodeDisk {
 
     /// Opens the SSTables that somebody has put into the table's folders.
     pub(crate) fn refresh(&self, table: &DiskTable) -> io::Result<()> {
-        let open = self.sstables(&table.keyspace, table.name);
-        for data in self
-            .data_files_on_disk(table)
-            .iter()
-            .filter(|data| !open.contains(data) && self.can_read(data))
-        {
-            self.adopt(data, data.with_file_name(self.next_name(table, format_of(data))))?;
+        let open = self.sstables(&table.keyspace, &table.name);
+        let mut new = self.data_files_on_disk(table);
+        new.retain(|data| !open.contains(data) && self.can_read(data));
+        for (data, generation) in new.iter().zip(self.next_generation(table)..) {
+            self.adopt(data, data.with_file_name(data_name(format_of(data), generation)))?;
         }
         Ok(())
     }
@@ -134,15 +133,22 @@ impl NodeDisk {
         self.folders(table).iter().flat_map(|folder| data_files(folder)).collect()
     }
 
-    /// A process never uses a generation twice, not even that of a file that is gone.
     fn next_name(&self, table: &DiskTable, format: &str) -> String {
+        data_name(format, self.next_generation(table))
+    }
+
+    /// A process never uses a generation twice, not even that of a file that is gone.
+    fn next_generation(&self, table: &DiskTable) -> u64 {
         let mut used = self.data_files_on_disk(table);
         let own = |data: &&PathBuf| data.parent().is_some_and(|at| at.ends_with(&table.folder));
         used.extend(self.process().sstables.iter().filter(own).cloned());
         let generation = |data: &PathBuf| name_of(data).split('-').nth(1)?.parse::<u64>().ok();
-        let next = used.iter().filter_map(generation).max().unwrap_or(0) + 1;
-        format!("{format}-{next}-big-{DATA}")
+        used.iter().filter_map(generation).max().unwrap_or(0) + 1
     }
+}
+
+fn data_name(format: &str, generation: u64) -> String {
+    format!("{format}-{generation}-big-{DATA}")
 }
 
 pub(super) fn data_files(folder: &Path) -> Vec<PathBuf> {

@@ -82,7 +82,7 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     let keyspaces = || schema.keyspaces.iter().map(|placed| &placed.0.name);
     // The system tables on the disk are not in the schema.
     let on_disk = disk.iter().flat_map(|disk| &disk.tables);
-    let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name));
+    let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name.as_str()));
     let in_schema = schema.tables.keys().map(|(keyspace, name)| (keyspace.as_str(), name.as_str()));
     for (keyspace, name) in BTreeSet::from_iter(on_disk.chain(in_schema)) {
         let count = live_sstable_count(disk, &schema, keyspace, name);

@@ -139,9 +139,9 @@ fn list_snapshots(disk: &NodeDisk, version: SimRelease) -> String {
     for table in &disk.tables {
         for tag in disk.tags(table) {
             let row = [
-                &tag,
+                tag.as_str(),
                 &table.keyspace,
-                table.name,
+                table.name.as_str(),
                 "0 bytes",
                 "5.2 KiB",
                 "2026-01-02T03:04:05.678Z",
