@@ -21,6 +21,7 @@ quorate_sdk::export_command!(
     run: run,
     optional_jmx: [
         beans::FAILURE_DETECTOR,
+        beans::KEYSPACE_SIZES,
         beans::SNITCH,
         beans::STORAGE_SERVICE,
         beans::THREAD_POOLS,

@@ -23,15 +23,25 @@ fn refusal(why: impl Into<String>) -> Failure {
     Failure::new("refused", why.into())
 }
 
+/// Returns `false` if nodetool's output shows that it may have outlived its repair, so that `pool`
+/// is another one's. The first line has the number, but a long output is cut at its start.
+fn fits_output(pool: &str, output: &str) -> bool {
+    let ends = ["Repair command #", "Repair completed", "Some repair failed", "discovered repair"];
+    match output.split_once("Starting repair command #") {
+        Some((_, rest)) => rest.split([' ', ',']).next() == pool.strip_prefix("Repair#"),
+        None => !ends.iter().any(|end| output.contains(end)),
+    }
+}
+
 /// The repair of a segment that has run out of time, known by the number in its pool's name.
 pub(crate) struct OwnRepair(String);
 
 impl OwnRepair {
     /// Finds the only repair that the node coordinates. That is the segment's only if nodetool has
-    /// waited for it until just now.
-    pub(crate) fn find(node: &Node<impl Host>) -> Result<Self, Failure> {
+    /// waited for it until just now. `output` is the end of what nodetool has printed.
+    pub(crate) fn find(node: &Node<impl Host>, output: &str) -> Result<Self, Failure> {
         match pools(BeanReader::own(node)).as_deref() {
-            Some([only]) => Ok(Self(only.clone())),
+            Some([only]) if fits_output(only, output) => Ok(Self(only.clone())),
             Some([]) => Err(refusal("the node coordinates no repair")),
             Some(_) => Err(refusal("another repair runs on this node")),
             None => Err(refusal("quorate cannot read the node's repairs over JMX")),

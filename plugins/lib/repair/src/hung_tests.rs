@@ -47,6 +47,20 @@ fn hung_segment_is_ended_three_times_and_never_recorded() {
 }
 
 #[test]
+fn repair_is_foreign_if_nodetool_outlived_its_own() {
+    for (output, is_own) in [
+        ("Starting repair command #7 (id), repairing", true),
+        ("Starting repair command #70 (id), repairing", false),
+        ("for range [(1,2]] finished (progress: 9%)", true),
+        ("(progress: 9%)\nRepair completed successfully", false),
+        ("Repair command #6 finished in 1 second", false),
+    ] {
+        let node = Scripted::new([own()]).node("UN").with_jmx();
+        assert_eq!(OwnRepair::find(&node, output).is_ok(), is_own, "{output}");
+    }
+}
+
+#[test]
 fn repair_is_ended_only_if_it_is_alone() {
     let with_peer = |names: &[&str], rest: Calls| {
         let topology = ("topology", Reply::Node(NodeFacts { key: "n2".into(), ..facts("UN") }));
@@ -62,7 +76,7 @@ fn repair_is_ended_only_if_it_is_alone() {
     ] {
         let host = Scripted::new(calls);
         let node = host.node("UN").with_jmx().with_jmx_change();
-        let failure = OwnRepair::find(&node).and_then(|own| own.end(&node, true)).err();
+        let failure = OwnRepair::find(&node, "").and_then(|own| own.end(&node, true)).err();
         let expected = refusal.map(|text| format!("another repair {text}"));
         assert_eq!(failure.map(|failure| failure.message), expected);
         host.assert_finished();

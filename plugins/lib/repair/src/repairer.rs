@@ -324,7 +324,7 @@ impl<'a, H: Host + Nodetool + Repairs + Replicas + Tunables> SegmentRepairer<'a,
             // The host knows of the timeout, and keeps other segments from these replicas while the
             // repair goes on. Without the claim, other nodes can postpone such segments.
             Err(failure) if failure.code == "timed-out" => {
-                let own = OwnRepair::find(self.node);
+                let own = OwnRepair::find(self.node, &failure.extra.stdout);
                 let latest_ms = started_ms + limit_ms.unwrap_or(0) + MAX_TIMEOUT_DELAY_MS;
                 let own = (host.now_ms() <= latest_ms).then_some(own);
                 self.release(started_ms, 0)?;

@@ -20,11 +20,12 @@ pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunable
     expire: &dyn Fn(&mut [KeyspaceWork]),
 ) -> Result<Outcome, Failure> {
     let (node, scope, mut expire) = (repairer.node, repairer.scope, Some(expire));
+    // Groups follow from sizes, which only a retry reads again.
+    let mut is_regrouped = node.context().attempt > 1;
     for round in 0..MAX_ROUNDS {
         expire.take_if(|_| repairer.has_waited_long).into_iter().for_each(|it| it(&mut work));
         let (mut all, mut stranded, mut retry) = (Vec::new(), Vec::new(), BTreeSet::new());
-        // Groups follow from sizes, which only a retry reads again.
-        let is_regrouped = node.context().attempt > 1 || !repairer.dropped.is_empty();
+        is_regrouped |= !repairer.dropped.is_empty();
         for work in &mut work {
             let keyspace = &work.query.keyspace;
             work.table_bytes
@@ -38,6 +39,11 @@ pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunable
         }
         stranded.dedup();
         if all.is_empty() && !stranded.is_empty() {
+            if !is_regrouped && work.iter().any(|work| !work.table_bytes.is_empty()) {
+                // Another node may have repaired the moved ranges in other groups.
+                is_regrouped = true;
+                continue;
+            }
             return Err(stranded_failure(&node.context().job, &stranded, &retry));
         }
         if all.is_empty() {

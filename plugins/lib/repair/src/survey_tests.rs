@@ -132,6 +132,13 @@ fn retry_groups_tables_by_what_they_have_left() {
 }
 
 #[test]
+fn moved_ranges_count_in_the_groups_of_another_node() {
+    let moved = json!({"ranges": [], "stranded": one_range()});
+    let groups = [nothing_left(), vec![json_reply("repairs remaining shop", moved)]].concat();
+    assert_eq!(grouped(1, &[groups, vec![nothing_left(); 4].concat()]).repaired(), []);
+}
+
+#[test]
 fn dropped_table_leaves_its_group() {
     let unknown = exit(2, "error: Unknown keyspace/cf pair (shop.events)");
     let calls = [

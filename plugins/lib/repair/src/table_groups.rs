@@ -86,7 +86,7 @@ pub(crate) fn remaining(
         }
         let query = RepairQuery { tables: vec![name.clone()], ..work.query.clone() };
         let left = host.remaining(&query)?;
-        asked_ranges += left.ranges.len();
+        asked_ranges += left.ranges.len() + left.stranded.len();
         match by_progress.iter_mut().find(|(known, _)| *known == left) {
             Some((_, tables)) => tables.push(table),
             None => by_progress.push((left, vec![table])),
