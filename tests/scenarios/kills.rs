@@ -32,6 +32,10 @@ const KILL_POINTS: &[(&str, &str)] = &[
         "restore --store",
         "check:snapshot download:help tables:snapshot statements load:import clear",
     ),
+    (
+        "restore --roll-back --store",
+        "check download schema tables quiet snapshot truncate load:import verify clear repair",
+    ),
     ("restore-node --store", "check download:help install:start install:repair clear"),
     ("scrub --mode online", "online:scrub"),
     ("scrub --mode offline", "check offline:sstablescrub"),
@@ -283,6 +287,33 @@ async fn backup_to_the_store_uploads_once_and_restore_loads_once() {
     assert_eq!(env.order_rows(), rows);
     assert_only_lost_imports_repeat(&env);
     assert_eq!(env.snapshot_counts(), [0; 2]);
+    env.shutdown_unharmed().await;
+}
+
+/// One node's list is damaged, so that node gets its rows from the repair.
+#[tokio::test]
+#[ignore = "needs rclone"]
+async fn roll_back_from_a_damaged_backup_fills_all_nodes() {
+    let (small, cql) = (TestEnv::small_spec(SimRelease::V5_0_4, 1, 2), Some(Default::default()));
+    let env = TestEnv::from_spec(SimSpec { stores_rows: true, cql, ..small }).await;
+    let (store, rows) = (create_store(&env), env.order_rows());
+    env.run_job("backup", &["--store", &store, "--enforced-job-id", "2rwq63lq"]).await.code(0);
+    let damage = r#"set -- "${0#file://}"/*/lists/*/*.txt; sed -i 1d "$1""#;
+    assert!(
+        std::process::Command::new("sh").args(["-c", damage, &store]).status().unwrap().success()
+    );
+    let delete = ["DELETE FROM shop.orders WHERE id = 2"];
+    env.inspect("cql", &delete).await.code(0);
+    assert_ne!(env.order_rows(), rows);
+    let flags = format!(
+        "{store} --tag backup-2rwq63lq {ORDERS} --accept-incomplete --quiet-time 1ms --segments 1 \
+         --yes-through load"
+    );
+    run_with_kills(&env, "restore --roll-back --store", &split_args(&flags)).await;
+    // The simulated repair also writes the rows that a node has.
+    let mut restored = env.order_rows();
+    restored.iter_mut().for_each(Vec::dedup);
+    assert_eq!(restored, rows);
     env.shutdown_unharmed().await;
 }
 

@@ -1,12 +1,10 @@
 //! Takes and clears the snapshot of one node.
 use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
-use quorate_node_data::{BackupManifest, Origin, Transfer, answer, step};
+use quorate_node_data::{BackupManifest, CHECK_SSTABLES_SCRIPT, Origin, Transfer, answer, step};
 use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script};
 
 pub(crate) const SCRIPT: &str = concat!(
     include_str!("backup.sh"),
-    include_str!("check_sstables.sh"),
-    concat!("checker='", include_str!("check_sstables.py"), "'\n"),
     concat!("print_disk_guard() {\ncat <<'END'\n", include_str!("disk_guard.sh"), "END\n}\n"),
 );
 
@@ -31,7 +29,8 @@ pub(crate) struct NodeSnapshot<'a, H> {
 
 impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
     pub(crate) fn step(&self, name: &str) -> Call<'_> {
-        step(self.node, SCRIPT, name, &self.directories).env("TAG", &self.tag)
+        let script = [CHECK_SSTABLES_SCRIPT, SCRIPT].concat();
+        step(self.node, &script, name, &self.directories).env("TAG", &self.tag)
     }
 
     pub(crate) fn ask_origin(&self) -> Result<Origin, Failure> {

@@ -11,7 +11,7 @@ use crate::{
 use quorate_backup_store::{Acceptance, Backup, Damage, Part, Store};
 use quorate_lifecycle::Release;
 use quorate_membership::text;
-use quorate_node_data::{Origin, Transfer, answer, part_name, place};
+use quorate_node_data::{BackupManifest, Origin, Transfer, answer, part_name, place};
 use quorate_sdk::{Failure, Outcome, Remedy};
 use std::collections::BTreeMap;
 
@@ -46,25 +46,53 @@ fn run_command(
     call.check().map(drop).map_err(|failure| failure.because(place))
 }
 
-/// Returns a part from which a node that the backup lacks can take the definitions of the tables.
+/// Returns a part that lends the definitions of the tables to a node that the backup lacks, or
+/// whose `own` part is unusable.
 fn stand_in<'p, H: RestoreHost>(
     restore: &NodeRestore<'_, H>,
     (store, backup): (&Store<'_, H>, &Backup),
     parts: &'p [Part],
+    own: Option<&Part>,
 ) -> Result<&'p Part, Failure> {
     let (node, tag) = (restore.node, restore.options.tag);
-    let address = &node.facts().address;
-    let Some(other) = parts.first() else {
+    let (address, members) = (&node.facts().address, backup.start.members as usize);
+    if parts.is_empty() {
         return Err(Failure::new("absent", format!("the backup {tag} has no finished part")));
-    };
-    if parts.len() >= backup.start.members as usize
-        || parts.iter().any(|part| part.address == *address)
-        || store.members(tag)?.iter().all(|member| member.address != *address)
-    {
+    }
+    let is_new = own.is_none()
+        && (parts.len() >= members
+            || parts.iter().any(|part| part.address == *address)
+            || store.members(tag)?.iter().all(|member| member.address != *address));
+    // Only the missing manifest would show that the node's neighbor has left.
+    if is_new || !restore.options.other_ring && node.host().topology()?.nodes.len() < members {
         return Err(restore.options.ring_refusal());
     }
-    let what = format!("the backup {tag} has no finished part with this node's tokens");
-    Acceptance::read(node)?.require(node, &what).map(|()| other)
+    let what = match own {
+        Some(part) => {
+            format!("the manifest or file list of {} is missing or damaged", part.address)
+        }
+        None => format!("the backup {tag} has no finished part with this node's tokens"),
+    };
+    for other in parts {
+        if !store.inspect_part(tag, other)?.is_total {
+            return Acceptance::read(node)?.require(node, &what).map(|()| other);
+        }
+    }
+    Err(Failure::new("refused", format!("{what}, and no other part is usable")))
+}
+
+/// Returns `None` if the part's manifest or list is missing or damaged, and marks that damage.
+fn manifest_unless_lost<H: RestoreHost>(
+    store: &Store<'_, H>,
+    tag: &str,
+    part: &Part,
+) -> Result<Option<BackupManifest>, Failure> {
+    match store.manifest(tag, part) {
+        Err(failure) if failure.code == "exit" && store.inspect_part(tag, part)?.is_total => {
+            Ok(None)
+        }
+        read => read.map(Some),
+    }
 }
 
 fn accept_known_damage<H: RestoreHost>(
@@ -90,26 +118,31 @@ fn download_manifest<H: RestoreHost>(
     if backup.finish.is_none() {
         node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
     }
-    let result = restore.step("download_manifest").env("PART", &name).check().map(drop);
-    if result.is_ok()
-        && backup.is_damaged
-        && let Some(part) = store.parts(&backup)?.iter().find(|part| part.name == name)
-    {
-        return accept_known_damage(restore, (store, &backup), part);
-    }
-    if !result.as_ref().is_err_and(|failure| failure.message.contains("has no finished part")) {
-        return result;
+    let result = restore.step("download_manifest").env("PART", &name).check();
+    let result = result.and_then(|_| restore.manifest()).map(drop);
+    if result.is_ok() && !backup.is_damaged {
+        return Ok(());
     }
     let parts = store.parts(&backup)?;
-    // If the backup had this part, the store has lost it. This read then marks the damage.
-    if let Some(part) = parts.iter().find(|part| part.name == name) {
-        return store.manifest(tag, part).and(result);
+    let own = parts.iter().find(|part| part.name == name);
+    if let Some(part) = own {
+        if manifest_unless_lost(store, tag, part)?.is_some() {
+            return result.and_then(|()| accept_known_damage(restore, (store, &backup), part));
+        }
+        store.report_damage(&[]);
+    } else if !result
+        .as_ref()
+        .is_err_and(|failure| failure.message.contains("has no finished part"))
+    {
+        return result;
     }
-    let other = stand_in(restore, (store, &backup), &parts)?;
+    let other = stand_in(restore, (store, &backup), &parts, own)?;
     restore.step("borrow_schemas").env("PART", &other.name).check()?;
     let mut manifest = restore.manifest()?;
     let (cluster, time_ms) = (manifest.origin.cluster.clone(), manifest.origin.time_ms);
-    manifest.origin = Origin { cluster, time_ms, ..now.clone() };
+    // The damage is judged by the address in the backup.
+    let address = own.map_or(&now.address, |part| &part.address).clone();
+    manifest.origin = Origin { cluster, time_ms, address, ..now.clone() };
     answer(restore.step("write_manifest").stdin(manifest.to_json()?)).map(drop)
 }
 
@@ -119,11 +152,12 @@ pub(crate) fn preview(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Out
     let (now, options) = (ready_origin(restore)?, &restore.options);
     let backup = store.find(options.tag)?;
     let (parts, name) = (store.parts(&backup)?, part_name(&now.identity));
-    let Some(part) = parts.iter().find(|part| part.name == name) else {
-        stand_in(restore, (store, &backup), &parts)?;
+    let own = parts.iter().find(|part| part.name == name);
+    let manifest = own.map(|part| manifest_unless_lost(store, options.tag, part)).transpose()?;
+    let Some((part, manifest)) = own.zip(manifest.flatten()) else {
+        stand_in(restore, (store, &backup), &parts, own)?;
         return Ok(Outcome::done("the node gets its rows from a repair"));
     };
-    let manifest = store.manifest(options.tag, part)?;
     compatibility::check(&manifest, &part.files, &now, options, options.other_ring)?;
     let call = restore.step("preview_files").env("PART", name);
     let output = answer(call.env("WANTED", as_paths(options.transfer.names())))?;
@@ -258,6 +292,9 @@ pub(crate) fn fetch(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Outco
         }
         (None, _) => {
             restore.step("download_data").check()?;
+            if restore.options.rolls_back {
+                restore.step("check_content").check()?;
+            }
             summary = "took the snapshot's files".into();
         }
     }

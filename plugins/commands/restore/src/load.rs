@@ -6,21 +6,23 @@ use quorate_sdk::{
 /// The JMX operations that load SSTables.
 pub(crate) const OPERATIONS: [&str; 3] = ["bulk-load", "import-sstables", "load-new-sstables"];
 
-const MAX_LOSSES: u32 = 3;
+pub(crate) const MAX_LOSSES: u32 = 3;
 /// A node that SSH cannot reach gets this many pauses.
 const MAX_PAUSES: u32 = 30;
 const PAUSE_MS: u64 = 10_000;
 
 /// Loads each `KEYSPACE/TABLE` from its directory below `links`, or without `has_import` from the
 /// table's own directory.
-pub(crate) fn load_tables<H: Host + Nodetool>(
+///
+/// Returns the tables whose load lost its answer. Those may lack rows: Cassandra can fail
+/// after it has taken the files, and the repeated call then finds none.
+pub(crate) fn load_tables<'t, H: Host + Nodetool>(
     node: &Node<H>,
     has_import: bool,
     links: &str,
-    tables: &[&str],
-    verifies_tokens: bool,
-) -> Result<(), Failure> {
-    let mut uses_jmx = true;
+    tables: &[&'t str],
+) -> Result<Vec<&'t str>, Failure> {
+    let (mut uses_jmx, mut unconfirmed) = (true, Vec::new());
     for (done, path) in (0..).zip(tables) {
         let (keyspace, table) = path.split_once('/').unwrap_or((path, ""));
         node.progress_of(&format!("loading {keyspace}.{table}"), done, tables.len() as u64);
@@ -28,12 +30,16 @@ pub(crate) fn load_tables<H: Host + Nodetool>(
         if uses_jmx {
             let what = format!("cannot load {keyspace}.{table} (see system.log)");
             let (keyspace, table, directory) = (keyspace.into(), table.into(), source.clone());
-            let verify_tokens = verifies_tokens;
+            // Cassandra's check of the tokens would refuse an SSTable that awaited a cleanup.
+            let verify_tokens = false;
             let operation = match has_import {
                 true => JmxOperation::ImportSstables { keyspace, table, directory, verify_tokens },
                 false => JmxOperation::LoadNewSstables { keyspace, table },
             };
-            match invoke_load(node, &operation).map_err(|failure| failure.because(&what))? {
+            let mut losses = 0;
+            let result = invoke_counting(node, &operation, &mut losses);
+            unconfirmed.extend((losses > 0).then_some(*path));
+            match result.map_err(|failure| failure.because(&what))? {
                 Some(failed) if failed.get(0).is_some() => {
                     let why = format!("{what}: Cassandra refused the SSTables in {source}");
                     return Err(Failure::new("jmx", why));
@@ -42,14 +48,13 @@ pub(crate) fn load_tables<H: Host + Nodetool>(
                 None => uses_jmx = false,
             }
         }
-        match (has_import, verifies_tokens) {
-            (true, true) => node.nodetool(["import", keyspace, table, &source]),
-            (true, false) => node.nodetool(["import", "--no-tokens", keyspace, table, &source]),
-            (false, _) => node.nodetool(["refresh", keyspace, table]),
+        match has_import {
+            true => node.nodetool(["import", "--no-tokens", keyspace, table, &source]),
+            false => node.nodetool(["refresh", keyspace, table]),
         }
         .check()?;
     }
-    Ok(())
+    Ok(unconfirmed)
 }
 
 /// Returns the result of a load, or `None` if a program must do it instead.
@@ -60,16 +65,24 @@ pub(crate) fn invoke_load(
     node: &Node<impl Host>,
     operation: &JmxOperation,
 ) -> Result<Option<BeanValue>, Failure> {
+    invoke_counting(node, operation, &mut 0)
+}
+
+fn invoke_counting(
+    node: &Node<impl Host>,
+    operation: &JmxOperation,
+    losses: &mut u32,
+) -> Result<Option<BeanValue>, Failure> {
     let Some(jmx) = node.optional_jmx_change() else { return Ok(None) };
-    let (mut losses, mut pauses) = (0, 0);
+    let mut pauses = 0;
     loop {
         let error = match jmx.invoke(operation, &JmxOptions::default()) {
             Ok(result) => return Ok(Some(result)),
             Err(error) => error,
         };
         match error.code.as_str() {
-            "lost" if losses < MAX_LOSSES => {
-                losses += 1;
+            "lost" if *losses < MAX_LOSSES => {
+                *losses += 1;
                 node.warn(&format!("repeating the load: {}", error.message));
             }
             "unreachable" if pauses < MAX_PAUSES => {
@@ -110,16 +123,16 @@ mod tests {
     fn load<const N: usize>(
         has_import: bool,
         script: [(&'static str, Reply); N],
-    ) -> Result<(), Failure> {
+    ) -> Result<Vec<&'static str>, Failure> {
         let host = Scripted::new(script);
         let node = host.node("UN").with_jmx_change();
-        let result = load_tables(&node, has_import, "/l", &["k/a", "k/b"], false);
+        let result = load_tables(&node, has_import, "/l", &["k/a", "k/b"]);
         host.assert_finished();
         result
     }
 
     #[test]
-    fn lost_import_is_repeated_without_nodetool() {
+    fn lost_import_is_awaited_and_stays_unconfirmed() {
         let script = [
             (FIRST, error("lost")),
             (FIRST, error("unreachable")),
@@ -127,7 +140,7 @@ mod tests {
             (FIRST, failed(&[])),
             (SECOND, failed(&[])),
         ];
-        load(true, script).unwrap();
+        assert_eq!(load(true, script).unwrap(), ["k/a"]);
         assert_eq!(
             load(true, [FIRST; 4].map(|call| (call, error("lost")))).unwrap_err().code,
             "lost"

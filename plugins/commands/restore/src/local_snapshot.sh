@@ -50,14 +50,16 @@ list_snapshot() {
         [ "$source" != several ] || fail "several snapshots of ${table%/*}.${table#*/} fit: $names. Give the whole" \
             "name; if their times are close, give the name of each node, with commas"
         : >"$work/promised"
+        ring=-
         for data; do
             [ -d "$data/$source" ] || continue
             find "$data/$source/" -maxdepth 1 -type f ! -name quorate.ring -printf "$(printf %064d 0) %s $table/%f\n"
-            [ ! -f "$data/$source/quorate.ring" ] || sed 's/^/ring /' "$data/$source/quorate.ring" >&3
+            [ ! -f "$data/$source/quorate.ring" ] || ring=$(cat "$data/$source/quorate.ring")
             [ -f "$data/$source/manifest.json" ] || continue
             stat -c 'time %Y' "$data/$source/manifest.json" >&3
             cat "$data/$source/manifest.json" >>"$work/promised"
         done >"$work/found" 3>>"$work/snapshot-facts"
+        echo "ring $ring" >>"$work/snapshot-facts"
         [ -s "$work/promised" ] || fail "the snapshot $source is not whole: it has no manifest.json"
         lost=$(tr '"' '\n' <"$work/promised" | awk '
             FILENAME == ARGV[1] { sub(/.*\//, ""); found[$0] = 1; next }
@@ -92,4 +94,26 @@ download_data() {
     while read -r _ _ file; do
         [ -f "$work/data/$file" ] || fail "the snapshot has lost $file since the check"
     done <"$work/chosen"
+}
+
+# Finds the damage that Cassandra would find only after the truncation. Needs check_sstables.sh.
+check_content() {
+    cd "$work/data" || exit
+    advice="Nothing was truncated. To rely on the other replicas, move that SSTable out of the snapshot,"
+    advice="$advice remove it from manifest.json there, and start a new job"
+    while read -r _ bytes file; do
+        case $file in *-Data.db) stem=${file%Data.db} ;; *) continue ;; esac
+        [ ! -f "${stem}Digest.crc32" ] || echo "$bytes $file"
+        [ ! -f "${stem}TOC.txt" ] || while read -r component; do
+            case $component in CompressionInfo.db | Index.db | Partitions.db | Rows.db)
+                [ -f "$stem$component" ] || fail "the snapshot lacks $stem$component. $advice"
+                ;;
+            esac
+        done <"${stem}TOC.txt"
+    done <../chosen >../sizes
+    cut -d ' ' -f 2 ../sizes >../unchecked
+    : >../checked-bytes
+    with_progress checked "$(sum_column 1 ../sizes)" checked_bytes check_sstables ../unchecked >../verdicts
+    bad=$(paste ../unchecked ../verdicts | awk '$3 != "ok" && !count++ { print $1 }')
+    [ -z "$bad" ] || fail "$bad of the snapshot does not match its Digest.crc32. $advice"
 }

@@ -6,7 +6,7 @@ use crate::{
     roll_back::{self, RollBack},
     stages::{RestoreOptions, Source},
     stream::StreamRestore,
-    table_metrics::TableMetric,
+    table_metrics::ROWS,
 };
 use quorate_backup_store::{LATEST_STAGE, with_chosen_tag};
 use quorate_lifecycle::Paths;
@@ -39,6 +39,7 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
     let (options, stage) = (RestoreOptions::read(args)?, node.context().stage.as_str());
     let (rolls_back, is_first) = (options.rolls_back, node.context().target_index == 0);
     match stage {
+        "clear" if rolls_back && is_first => roll_back::report_writes(node)?,
         "repair" => return roll_back::repair(node),
         "statements" if !is_first => return Ok(Outcome::done("another node does this")),
         "statements" if !covers_ring(node)? => {
@@ -110,8 +111,7 @@ fn record_empty_tables(
     let (node, filled) = (restore.node, answer(restore.step("print_filled_tables"))?);
     let filled = BTreeSet::from_iter(filled.lines());
     let mut empty = Vec::from_iter((0..tables.len()).filter(|at| !filled.contains(&*tables[*at])));
-    // In this order, a flush between the two reads hides no row.
-    for metric in [TableMetric::MemtableCells, TableMetric::Sstables] {
+    for metric in ROWS {
         if !empty.is_empty() {
             // A table that cannot be measured keeps its statement, which does no harm.
             let counts = metric.read(node, &node.facts().key, tables).unwrap_or_default();

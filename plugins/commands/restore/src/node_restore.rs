@@ -2,14 +2,15 @@
 use crate::{
     compatibility,
     formats::SstableReader,
-    load::load_tables,
+    load::{MAX_LOSSES, load_tables},
     preview,
     schema_report::{SchemaReport, check_differences, with_snapshot},
     stages::{RestoreOptions, Source},
+    table_metrics::TableMetric,
 };
 use quorate_backup_store::{DOWNLOAD_SCRIPT, SchemaObject, Store, keyspace_of};
 use quorate_lifecycle::{DirectorySettings, Release};
-use quorate_node_data::{BackupManifest, FileList, Origin, answer, step};
+use quorate_node_data::{BackupManifest, CHECK_SSTABLES_SCRIPT, FileList, Origin, answer, step};
 use quorate_repair::embedded::SegmentHost;
 use quorate_sdk::{
     BackupReport, Backups, Call, Cql, CqlChange, Failure, Files, Node, Outcome, PeerScript,
@@ -42,7 +43,7 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
     fn step_in(&self, name: &str, directories: &[String]) -> Call<'_> {
         let source = match self.options.source {
             Source::Store(_) => &[DOWNLOAD_SCRIPT, include_str!("from_store.sh")][..],
-            Source::Snapshot => &[include_str!("local_snapshot.sh")],
+            Source::Snapshot => &[CHECK_SSTABLES_SCRIPT, include_str!("local_snapshot.sh")],
             Source::Command(_) => &[],
         };
         let script = [
@@ -211,9 +212,13 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         if let Some(warning) = report.counter_warning().filter(|_| merges) {
             self.node.warn(&warning);
         }
-        if merges && self.node.context().target_index == 0 {
-            let backup_ms = self.manifest()?.origin.time_ms;
-            if let Some(warning) = report.age_warning(backup_ms, self.node.host().now_ms()) {
+        if self.node.context().target_index == 0 {
+            let (backup_ms, now_ms) = (self.manifest()?.origin.time_ms, self.node.host().now_ms());
+            let deletions = match merges {
+                true => report.age_warning(backup_ms, now_ms),
+                false => report.tombstone_warning(backup_ms, now_ms),
+            };
+            for warning in deletions.into_iter().chain(report.expiry_warning(backup_ms, now_ms)) {
                 self.node.warn(&warning);
             }
         }
@@ -250,18 +255,8 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         self.compare_rings(&manifest.origin, &now);
         self.check_formats(&manifest, &now)?;
         let imports = Release::parse(&now.release)?.has_import();
-        let links = answer(self.step("link_sstables"))?;
-        let mut lines = links.lines();
-        let directory = lines.next().unwrap_or_default();
-        let tables: Vec<_> = lines.filter(|line| line.contains('/')).collect();
         self.reset_repairs()?;
-        if !imports {
-            self.find_tables()?;
-            self.step("place_sstables").check()?;
-        }
-        // The tokens were compared above. Cassandra's own check of them would refuse every
-        // SSTable that still waited for a cleanup.
-        load_tables(self.node, imports, directory, &tables, false)?;
+        let count = self.load_links(imports)?;
         let caches = answer(self.step("finish_load"))?;
         for verb in ["invalidaterowcache", "invalidatecountercache"] {
             if caches.lines().any(|line| line == verb) {
@@ -269,7 +264,47 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
             }
         }
         self.reset_repairs()?;
-        Ok(Outcome::done(format!("tables loaded: {}", tables.len())))
+        Ok(Outcome::done(format!("tables loaded: {count}")))
+    }
+
+    /// A failed load leaves files in the table's directory that Cassandra has not opened. A running
+    /// compaction has such files too.
+    fn has_all_files_open(&self, path: &str) -> Result<bool, Failure> {
+        let (node, table) = (self.node, [path.replace('/', ".")]);
+        let open = || TableMetric::Sstables.read(node, &node.facts().key, &table);
+        let before = open()?;
+        let files = answer(self.step("count_data_files").env("ONLY", path))?;
+        let files: u64 = files.lines().last().and_then(|line| line.parse().ok()).unwrap_or(0);
+        Ok((1..=before[0].min(open()?[0])).contains(&files))
+    }
+
+    /// Loads until the load of each table is confirmed, and returns the number of tables.
+    fn load_links(&self, imports: bool) -> Result<usize, Failure> {
+        let (mut count, mut unconfirmed) = (0, String::new());
+        for _ in 0..=MAX_LOSSES {
+            let links = answer(self.step("link_sstables").env("ONLY", &unconfirmed))?;
+            let mut lines = links.lines();
+            let directory = lines.next().unwrap_or_default();
+            let tables: Vec<_> = lines.filter(|line| line.contains('/')).collect();
+            count = count.max(tables.len());
+            if !imports {
+                self.find_tables()?;
+                self.step("place_sstables").check()?;
+            }
+            let mut lost = load_tables(self.node, imports, directory, &tables)?;
+            // In case of doubt a table is loaded again, and its rows merge.
+            lost.retain(|table| !self.has_all_files_open(table).unwrap_or(false));
+            unconfirmed = lost.join(" ");
+            if unconfirmed.is_empty() {
+                return Ok(count);
+            }
+            answer(self.step("confirm_load"))?;
+        }
+        let why = format!(
+            "each load of {} has lost its answer: check the connection to the node, and retry",
+            unconfirmed.replace('/', ".")
+        );
+        Err(Failure::new("jmx", why))
     }
 }
 

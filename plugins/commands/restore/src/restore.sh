@@ -159,6 +159,7 @@ custom_indexes() { [ ! -f "$1" ] || sed -n '/^CREATE CUSTOM INDEX /p' "$1" | sor
 
 # Cassandra takes away what it loads, so it gets links, and the download stays whole for another
 # attempt. It builds secondary indexes itself. Prints the links' directory, then the tables.
+# ONLY can limit this to some words KEYSPACE/TABLE.
 link_sstables() {
     rm -rf "$work/load"
     mkdir -p "$work/load" "$work/data"
@@ -166,16 +167,28 @@ link_sstables() {
     cd "$work/data"
     loadable=../chosen
     [ ! -f ../kept ] || loadable=../kept
+    # One pass splits the list by table.
+    rm -rf ../components
+    mkdir ../components
+    awk '$3 !~ /\/\./ && $3 ~ /-/ {
+        split($3, name, "/")
+        file = "../components/" name[1] "." name[2]
+        if (last != "" && file != last) close(last)
+        print $3 >>file
+        last = file
+    }' "$loadable"
     while read -r table; do
-        grep -F " $table/" "$loadable" | awk '$3 !~ /\/\./ && $3 ~ /-/ { print $3 }' >../components
+        case " ${ONLY:-$table} " in *" $table "*) ;; *) continue ;; esac
+        components=../components/${table%/*}.${table#*/}
+        [ -f "$components" ] || continue
         # Cassandra would trust the files of an SAI index that now has another definition.
-        if grep -qF -e -SAI+ ../components &&
+        if grep -qF -e -SAI+ "$components" &&
             [ "$(custom_indexes "$table/schema.cql")" != "$(custom_indexes "../schemas/${table%/*}.${table#*/}")" ]; then
-            sed -i '/-SAI+/d' ../components
+            sed -i '/-SAI+/d' "$components"
         fi
-        [ -s ../components ] || continue
+        [ -s "$components" ] || continue
         mkdir -p "../load/$table"
-        xargs ln -t "../load/$table" <../components
+        xargs ln -t "../load/$table" <"$components"
         echo "$table"
     done <../tables
     give "$1" -R "$work/load"
@@ -226,6 +239,12 @@ confirm_load() {
     while read -r file; do
         [ ! -e "$file" ] || fail "Cassandra did not load $file: see its log"
     done <"$work/offered"
+}
+
+# Prints the number of SSTables in the live directories of the table ONLY.
+count_data_files() {
+    live=$(awk '$1 == ENVIRON["ONLY"] { print $2 }' "$work/live")
+    for data; do [ ! -d "$data/$live" ] || ls "$data/$live"; done | awk '/-Data\.db$/ { count++ } END { print count + 0 }'
 }
 
 clean_up() { remove_aside "$1" "$RESTORE"; }

@@ -4,10 +4,10 @@
 //! truncation follows a load.
 use crate::{
     node_restore::{NodeRestore, RestoreHost},
-    ring_digest::{digest, ring_line},
+    ring_digest::{digest, ring_lines},
     schema_report::SchemaReport,
     stages::table_flags,
-    table_metrics::TableMetric,
+    table_metrics::{Counts, TableMetric, WRITES, growth, has_client_writes, read_both, total},
     truncation::ClusterTables,
 };
 use quorate_lifecycle::clear_snapshot;
@@ -18,9 +18,10 @@ use quorate_sdk::{Condition, CqlOptions, Failure, Node, Outcome, Remedy, ResultN
 
 /// A run's value has room for the names of this many tables.
 const MAX_REPAIRED_NAMES: usize = 25;
+const WAIT_MS: u64 = 30_000;
 
 /// The generation of a node's process, and its writes to all chosen tables and to their counters.
-type WriteCounts = (Option<u64>, u64, u64);
+type WriteCounts = (Option<u64>, [Counts; 2]);
 
 /// Refuses early what would keep the tables from being truncated.
 pub(crate) fn check_cluster(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
@@ -54,7 +55,7 @@ fn new_job(why: &str) -> Failure {
 
 /// Runs the stage `repair`, when the job's files are gone.
 pub(crate) fn repair(node: &Node<impl RestoreHost>) -> Result<Outcome, Failure> {
-    let names = node.value_of::<Vec<String>>("verify", &node.facts().key)?.value;
+    let names = node.value_of::<Vec<String>>("load", &node.facts().key)?.value;
     embedded::primary_ranges_of(node, &names.ok_or_else(|| new_job("the node was not loaded"))?)
 }
 
@@ -74,9 +75,7 @@ impl<H: RestoreHost> RollBack<'_, H> {
     }
 
     fn ring(&self) -> Result<String, Failure> {
-        let keyspaces = self.0.options.transfer.keyspaces.iter();
-        let lines = keyspaces.map(|keyspace| ring_line(self.0.node.host(), keyspace));
-        Ok(lines.collect::<Result<Vec<_>, _>>()?.join("\n"))
+        Ok(ring_lines(self.0.node.host(), &self.0.options.transfer.keyspaces)?.join("\n"))
     }
 
     /// Ends the stage `tables`: records the ring that was checked.
@@ -99,8 +98,10 @@ impl<H: RestoreHost> RollBack<'_, H> {
     }
 
     fn on_all_nodes(&self, report: &SchemaReport) -> Result<ClusterTables<'_, H>, Failure> {
-        let node = self.0.node;
-        Ok(ClusterTables { node, keys: require_all_nodes(node)?, tables: report.tables() })
+        let (node, bases) = (self.0.node, report.base_tables());
+        let views = report.views().filter(|(_, base)| bases.contains(base));
+        let views = views.map(|(view, base)| (view.clone(), base)).collect();
+        Ok(ClusterTables { node, keys: require_all_nodes(node)?, bases, views })
     }
 
     /// One run watches all nodes, so that a retry counts all of them anew.
@@ -110,12 +111,14 @@ impl<H: RestoreHost> RollBack<'_, H> {
         Ok(Outcome::done("all nodes are up, and no write has arrived"))
     }
 
+    /// Leaves out the views, to which only Cassandra itself writes.
     fn write_counts(&self, report: &SchemaReport) -> Result<WriteCounts, Failure> {
-        let (node, tables, counters) = (self.0.node, report.tables(), report.counter_tables());
-        let counts = TableMetric::Writes.read(node, &node.facts().key, &tables)?;
+        let (node, tables, counters) = (self.0.node, report.base_tables(), report.counter_tables());
+        let counts = read_both(node, &node.facts().key, WRITES, &tables)?;
         let of_counters = tables.iter().zip(&counts).filter(|(name, _)| counters.contains(name));
         let generation = node.refresh()?.live.and_then(|live| live.generation);
-        Ok((generation, counts.iter().sum(), of_counters.map(|(_, count)| count).sum()))
+        let of_counters = total(of_counters.map(|(_, count)| *count));
+        Ok((generation, [total(counts), of_counters]))
     }
 
     pub(crate) fn snapshot(&self) -> Result<Outcome, Failure> {
@@ -127,7 +130,7 @@ impl<H: RestoreHost> RollBack<'_, H> {
         // A stream brings rows without counting them as writes.
         embedded::check_node(node)?;
         for condition in [Condition::NoStreams {}, Condition::SchemaAgreed {}] {
-            node.wait(condition, Some(30_000))?;
+            node.wait(condition, Some(WAIT_MS))?;
         }
         node.set_value(&self.write_counts(&report)?)?;
         if node.context().attempt > 1 {
@@ -152,15 +155,17 @@ impl<H: RestoreHost> RollBack<'_, H> {
         if node.values::<WriteCounts>("snapshot")?.iter().any(|run| run.value.is_none()) {
             return Err(new_job("a node has no safety snapshot, so nothing is truncated"));
         }
-        let has_begun = state.trim_end().ends_with("begun");
+        let earlier = state.lines().last().and_then(|line| line.strip_prefix("begun"));
+        let has_begun = earlier.is_some();
         let report = if has_begun { restore.schema_report()? } else { self.check_again()? };
         let cluster = self.on_all_nodes(&report)?;
         if has_begun {
             cluster.require_quiet(restore.options.quiet_ms)?;
             cluster.wait_for_truncations()?;
         } else {
-            let checked = node.values::<u64>("quiet")?.into_iter().find_map(|run| run.value);
-            if checked != Some(cluster.write_count()?) {
+            let checked = node.values::<Counts>("quiet")?.into_iter().find_map(|run| run.value);
+            let now = cluster.write_counts()?;
+            if checked.is_none_or(|before| has_client_writes(growth(before, now))) {
                 return Err(new_job(
                     "nothing is truncated, because a write has arrived or a node has restarted \
                      since the check, and the safety snapshot may lack rows",
@@ -169,11 +174,15 @@ impl<H: RestoreHost> RollBack<'_, H> {
             answer(restore.step("begin_truncation"))?;
         }
         restore.reset_repairs()?;
-        let bases = report.base_tables();
-        cluster.truncate(&bases)?;
+        let mut done = earlier.and_then(|count| count.trim().parse().ok()).unwrap_or(0);
+        if let Err(failure) = cluster.truncate(&mut done) {
+            // Without this count, the retry only truncates more tables.
+            answer(restore.step("count_truncated").env("COUNT", done.to_string())).ok();
+            return Err(failure);
+        }
         answer(restore.step("end_truncation"))?;
         node.set_value(&true)?;
-        Ok(Outcome::done(format!("tables truncated: {}", bases.len())))
+        Ok(Outcome::done(format!("tables truncated: {done}")))
     }
 
     pub(crate) fn load(&self) -> Result<Outcome, Failure> {
@@ -185,16 +194,31 @@ impl<H: RestoreHost> RollBack<'_, H> {
             );
             return Err(Failure::new("refused", why).with_remedy(Remedy::NewJob));
         }
-        answer(self.0.step("end_truncation"))?;
-        self.0.load()
+        let (node, tables) = (self.0.node, self.0.schema_report()?.tables());
+        if answer(self.0.step("begin_load"))?.trim_end().ends_with("first") {
+            self.look_for_streams(&tables)?;
+        }
+        let outcome = self.0.load()?;
+        let is_short = tables.len() <= MAX_REPAIRED_NAMES;
+        node.set_value(if is_short { &tables } else { &self.0.options.transfer.keyspaces })?;
+        Ok(outcome)
     }
 
-    /// Reports writes as findings, because the job must still go on to the repair.
+    /// A repair that began after the snapshot may have sent the replaced rows, which count as no
+    /// write. That is no reason to leave the tables empty, so `verify` reports it.
+    fn look_for_streams(&self, tables: &[String]) -> Result<(), Failure> {
+        let node = self.0.node;
+        let is_streaming = node.wait(Condition::NoStreams {}, Some(WAIT_MS)).is_err();
+        let sstables = TableMetric::Sstables.read(node, &node.facts().key, tables)?;
+        if is_streaming || sstables.iter().any(|count| *count > 0) {
+            answer(self.0.step("note_stream"))?;
+        }
+        Ok(())
+    }
+
+    /// Makes the growth of the node's write counts the run's value, for [`report_writes`].
     pub(crate) fn verify(&self) -> Result<Outcome, Failure> {
         let (node, report, tag) = (self.0.node, self.0.schema_report()?, self.safety_snapshot());
-        let (transfer, tables) = (&self.0.options.transfer, report.tables());
-        let is_short = tables.len() <= MAX_REPAIRED_NAMES;
-        node.set_value(if is_short { &tables } else { &transfer.keyspaces })?;
         node.note(ResultNote::product(format!("rolled back to {}", self.0.options.tag)));
         node.note(ResultNote::next_step(format!("to undo it, run {}", self.undo_command())));
         node.note(ResultNote::next_step(format!(
@@ -207,33 +231,52 @@ impl<H: RestoreHost> RollBack<'_, H> {
                  when all nodes are up",
             )?;
         }
+        if answer(self.0.step("stream_state"))?.trim_end().ends_with("streamed") {
+            report_problem(
+                node,
+                "a stream ran or an SSTable arrived before the load, so replaced rows may be back",
+            )?;
+        }
         let before = node.value_of::<WriteCounts>("snapshot", &node.facts().key)?.value;
-        let Some(problem) = describe_writes(before, self.write_counts(&report)?) else {
-            return Ok(Outcome::done("no write has arrived"));
-        };
-        node.add_finding(format!(
-            "{problem}. Stop all clients of the tables, and roll back again"
-        ))?;
-        node.note(ResultNote::partial("the tables may differ from the restored state"));
-        Ok(Outcome::done(problem))
+        let (generation, now) = self.write_counts(&report)?;
+        match before.filter(|(old, _)| *old == generation) {
+            Some((_, before)) => node.set_value(&[0, 1].map(|at| growth(before[at], now[at])))?,
+            None => report_problem(
+                node,
+                "the node restarted during the roll-back, so writes cannot be ruled out. A counter \
+                 that was written has lost its restored value",
+            )?,
+        }
+        Ok(Outcome::done("counted the writes"))
     }
 }
 
-fn describe_writes(before: Option<WriteCounts>, now: WriteCounts) -> Option<&'static str> {
-    let (generation, writes, counter_writes) = now;
-    let Some((_, old_writes, old_counter_writes)) = before.filter(|old| old.0 == generation) else {
-        return Some(
-            "the node restarted during the roll-back, so writes cannot be ruled out. A counter \
-             that was written has lost its restored value",
-        );
-    };
-    if counter_writes != old_counter_writes {
+/// Adds a finding, because the job must still go on to the repair.
+fn report_problem(node: &Node<impl RestoreHost>, problem: &str) -> Result<(), Failure> {
+    let advice = "Stop all clients and repairs of the tables, and roll back again";
+    node.add_finding(format!("{problem}. {advice}"))?;
+    node.note(ResultNote::partial("the tables may differ from the restored state"));
+    Ok(())
+}
+
+/// Reports the writes that the runs of `verify` have counted. A read repair does no harm once all
+/// nodes were empty, because it can copy only restored rows.
+pub(crate) fn report_writes(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
+    let runs = node.values::<[Counts; 2]>("verify")?;
+    let growths = Vec::from_iter(runs.into_iter().filter_map(|run| run.value));
+    describe_writes(&growths).map_or(Ok(()), |problem| report_problem(node, problem))
+}
+
+fn describe_writes(growths: &[[Counts; 2]]) -> Option<&'static str> {
+    let [any, counters] =
+        [0, 1].map(|at| has_client_writes(total(growths.iter().map(|node| node[at]))));
+    if counters {
         return Some(
             "counters were written during the roll-back, and may have lost their restored value. \
              No repair corrects that",
         );
     }
-    (writes != old_writes).then_some(
+    any.then_some(
         "writes or read repairs arrived during the roll-back. Each write is lost, or hides the \
          restored row",
     )
@@ -244,11 +287,11 @@ mod tests {
     use super::describe_writes;
 
     #[test]
-    fn writes_counters_and_restarts_are_told_apart() {
-        let describe = |now| describe_writes(Some((Some(1), 5, 2)), now);
-        assert_eq!(describe((Some(1), 5, 2)), None);
-        assert!(describe((Some(1), 6, 2)).unwrap().starts_with("writes"));
-        assert!(describe((Some(1), 6, 3)).unwrap().starts_with("counters"));
-        assert!(describe((Some(2), 5, 2)).unwrap().contains("restarted"));
+    fn writes_counters_and_read_repairs_are_told_apart() {
+        let describe =
+            |all, counters| describe_writes(&[[[0, 5], [0, 2]], [[all, 0], [counters, 0]]]);
+        assert_eq!([describe(0, 0), describe(5, 2)], [None; 2]);
+        assert!(describe(6, 2).unwrap().starts_with("writes"));
+        assert!(describe(6, 3).unwrap().starts_with("counters"));
     }
 }

@@ -31,7 +31,7 @@ label_snapshot() {
 # The marks outlive the attempts of a stage, and also stop an older copy of the job.
 truncation_state() {
     [ -f "$work/sealed" ] || fail "the download in $work is gone: start a new job"
-    if [ -f "$work/truncated" ]; then echo ended; elif [ -f "$work/truncating" ]; then echo begun; fi
+    if [ -f "$work/truncated" ]; then echo ended; elif [ -f "$work/truncating" ]; then echo "begun $(cat "$work/truncating")"; fi
 }
 
 put_mark() {
@@ -41,4 +41,16 @@ put_mark() {
 
 begin_truncation() { put_mark truncating; }
 
+count_truncated() { echo "$COUNT" >"$work/truncating"; }
+
 end_truncation() { put_mark truncated; }
+
+# Prints `first` if no attempt has offered files to Cassandra.
+begin_load() {
+    end_truncation
+    [ -f "$work/offered" ] || echo first
+}
+
+note_stream() { put_mark streamed; }
+
+stream_state() { [ ! -f "$work/streamed" ] || echo streamed; }

@@ -27,8 +27,8 @@ pub(crate) fn stages() -> [Stage; 7] {
             ..Stage::at_once("truncate", "Empty the tables on all nodes")
         }),
         half_done(Stage::at_once("load", "Load the SSTables")),
-        Stage::at_once("verify", "Check that nothing was written meanwhile"),
-        Stage::at_once("clear", "Remove the downloaded files"),
+        Stage::at_once("verify", "Count what was written meanwhile"),
+        Stage::at_once("clear", "Report any writes, and remove the downloaded files"),
         Stage {
             claims: true,
             refresh: true,

@@ -47,6 +47,8 @@ pub(crate) struct SchemaReport {
     live: BTreeMap<String, TableSchema>,
     /// The `gc_grace_seconds` of the chosen tables, both in the backup and now.
     graces: Vec<(String, u64)>,
+    /// The `default_time_to_live` of the tables that had one in the backup.
+    ttls: Vec<(String, u64)>,
     /// The views that CQL has named, each with its base table.
     queried_views: BTreeMap<String, String>,
     /// The reason why the views are unknown, if they are.
@@ -74,11 +76,8 @@ impl SchemaReport {
                 Some(("chosen", name)) => report.chosen.extend([name.to_owned()]),
                 Some(("saved", name)) => report.saved.extend([(name.to_owned(), schema)]),
                 Some(("live", name)) => report.live.extend(schema.map(|it| (name.to_owned(), it))),
-                Some(("grace", rest)) => report
-                    .graces
-                    .extend(rest.split_once(' ').and_then(|(name, seconds)| {
-                        Some((name.to_owned(), seconds.parse().ok()?))
-                    })),
+                Some(("grace", rest)) => report.graces.extend(parse_seconds(rest)),
+                Some(("ttl", rest)) => report.ttls.extend(parse_seconds(rest)),
                 // A login script may print lines of its own.
                 _ => {}
             }
@@ -100,7 +99,7 @@ impl SchemaReport {
     }
 
     /// Returns each live view with its base table.
-    fn views(&self) -> impl Iterator<Item = (&String, String)> {
+    pub(crate) fn views(&self) -> impl Iterator<Item = (&String, String)> {
         let shown = self.live.iter().filter_map(|(name, schema)| {
             let (keyspace, _) = name.split_once('.')?;
             Some((name, format!("{keyspace}.{}", schema.view.as_ref()?.base_table)))
@@ -230,14 +229,30 @@ impl SchemaReport {
     /// Names the tables that may have purged tombstones since the backup, if there are any. This is
     /// no refusal: getting deleted rows back is a common reason for a restore.
     pub(crate) fn age_warning(&self, backup_ms: u64, now_ms: u64) -> Option<String> {
-        let age_s = now_ms.saturating_sub(backup_ms) / 1000;
-        let expired = self.graces.iter().filter(|(_, seconds)| age_s >= *seconds);
-        let names = BTreeSet::from_iter(expired.map(|(name, _)| name.clone()));
-        let names = short_list(Vec::from_iter(names))?;
+        let names = outlived(&self.graces, backup_ms, now_ms)?;
         Some(format!(
             "the backup is from {}, which is longer ago than gc_grace_seconds of {names}: rows \
              that were deleted since then can come back, and a repair spreads them to all replicas",
             utc(backup_ms)
+        ))
+    }
+
+    /// Names the tables whose saved tombstones a repair ignores by now, if there are any.
+    pub(crate) fn tombstone_warning(&self, backup_ms: u64, now_ms: u64) -> Option<String> {
+        Some(format!(
+            "the backup is older than gc_grace_seconds of {}: a deleted row comes back if a \
+             replica had missed the deletion. To prevent that, raise gc_grace_seconds by the \
+             backup's age, from before the load until the repair has ended",
+            outlived(&self.graces, backup_ms, now_ms)?
+        ))
+    }
+
+    /// Names the tables whose rows have expired since the backup, if there are any.
+    pub(crate) fn expiry_warning(&self, backup_ms: u64, now_ms: u64) -> Option<String> {
+        Some(format!(
+            "the backup is older than default_time_to_live of {}: all rows with that TTL have \
+             expired, and do not come back",
+            outlived(&self.ttls, backup_ms, now_ms)?
         ))
     }
 
@@ -256,6 +271,18 @@ impl SchemaReport {
         }
         indexes
     }
+}
+
+fn parse_seconds(text: &str) -> Option<(String, u64)> {
+    let (name, seconds) = text.split_once(' ')?;
+    Some((name.to_owned(), seconds.parse().ok()?))
+}
+
+/// Names the tables whose number of seconds has passed since the backup.
+fn outlived(periods: &[(String, u64)], backup_ms: u64, now_ms: u64) -> Option<String> {
+    let age_s = now_ms.saturating_sub(backup_ms) / 1000;
+    let expired = periods.iter().filter(|(_, seconds)| age_s >= *seconds);
+    short_list(Vec::from_iter(BTreeSet::from_iter(expired.map(|(name, _)| name.clone()))))
 }
 
 /// Joins the first few texts. Returns `None` if there are none.
@@ -318,6 +345,14 @@ mod tests {
         assert_eq!(report.age_warning(1000, 90_000), None);
         assert!(report.age_warning(1000, 91_000).unwrap().contains("seconds of k.a: rows"));
         assert!(report.age_warning(0, 900_000).unwrap().contains("seconds of k.a, k.b: rows"));
+    }
+
+    #[test]
+    fn old_tombstones_and_expired_rows_are_named() {
+        let report = SchemaReport::parse("grace k.a 90\nttl k.b 60");
+        assert_eq!(report.expiry_warning(0, 59_000).or(report.tombstone_warning(0, 89_000)), None);
+        assert!(report.expiry_warning(0, 90_000).unwrap().contains("to_live of k.b:"));
+        assert!(report.tombstone_warning(0, 90_000).unwrap().contains("seconds of k.a:"));
     }
 
     #[test]

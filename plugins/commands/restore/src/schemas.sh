@@ -63,16 +63,19 @@ print_schema() {
     [ ! -f "$3" ] || awk '{ print "|" $0 }' "$3"
 }
 
-# Prints `grace KEYSPACE.TABLE SECONDS` for the saved and the live schema of each chosen table.
+# Prints `grace KEYSPACE.TABLE SECONDS` for the saved and the live schema of each chosen table,
+# and a line `ttl` of the same form if the saved one has a default TTL.
 print_graces() {
     WORK=$work awk -F / '
-        function print_grace(file) {
+        function print_grace(file, is_saved) {
             while ((getline line <file) > 0)
                 if (sub(/^[ \t]+AND gc_grace_seconds = /, "", line)) printf "grace %s.%s %d\n", $1, $2, line
+                else if (is_saved && sub(/^[ \t]+AND default_time_to_live = /, "", line) && line + 0)
+                    printf "ttl %s.%s %d\n", $1, $2, line
             close(file)
         }
         {
-            print_grace(ENVIRON["WORK"] "/data/" $0 "/schema.cql")
+            print_grace(ENVIRON["WORK"] "/data/" $0 "/schema.cql", 1)
             print_grace(ENVIRON["WORK"] "/schemas/" $1 "." $2)
         }' "$work/tables"
 }

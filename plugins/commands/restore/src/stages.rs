@@ -216,7 +216,7 @@ impl<'a> RestoreOptions<'a> {
             && (self.rolls_back || streams || matches!(self.source, Source::Command(_)))
         {
             "--as cannot be used with --roll-back, --stream or --download".into()
-        } else if self.rolls_back && (streams || self.other_ring) {
+        } else if self.rolls_back && (streams || self.other_ring && !self.is_from_snapshot()) {
             format!("--roll-back needs the ring of the backup. In another ring, {}", self.way_out())
         } else if (self.rolls_back || is_copy) && self.transfer.keyspaces.iter().any(is_internal) {
             "--roll-back and --as cannot change Cassandra's own keyspaces".into()

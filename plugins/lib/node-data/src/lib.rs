@@ -14,5 +14,5 @@ pub use identity::{Identity, is_counter_host_id};
 pub use manifest::{
     BackupManifest, FileList, Origin, STORE_FORMAT, part_name, place, predecessors,
 };
-pub use steps::{answer, step};
+pub use steps::{CHECK_SSTABLES_SCRIPT, answer, step};
 pub use transfer::Transfer;

@@ -8,6 +8,14 @@ const PRELUDE: &str = concat!(
     include_str!("../../lifecycle/src/near_names.sh")
 );
 
+/// The shell functions that compare SSTables with Cassandra's checksums. They write to `$work`.
+pub const CHECK_SSTABLES_SCRIPT: &str = concat!(
+    include_str!("check_sstables.sh"),
+    "checker='",
+    include_str!("check_sstables.py"),
+    "'\n"
+);
+
 /// Calls the shell function `name` of a script, with the functions of `prelude.sh` at hand. The
 /// function must be safe to run twice, since a step that is lost runs again. It must not stop
 /// Cassandra, since the prelude declares the impact `load`.

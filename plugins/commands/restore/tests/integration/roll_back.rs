@@ -29,7 +29,9 @@ END
     [ ! -f writer ] || echo $(($(cat writes) + 1)) >writes
     printf 'Keyspace: shop\n'
     printf '\t\t%s: %s\n' Table carts 'Local write count' $(cat writes) 'Memtable cell count' 0 \
-        'SSTable count' $(ls d?/shop/carts-01 | grep -c Data)
+        'SSTable count' $(ls d?/shop/carts-01 | grep -c ^nb.*Data)
+    printf '\t\t%s: %s\n' Table more 'Local write count' 0 'SSTable count' 0 \
+        'Memtable cell count' $(ls | grep -c ^unflushed)
 END
     chmod +x bin/*"#;
 
@@ -45,7 +47,8 @@ struct Job {
 impl Job {
     /// Prepares a roll-back to the snapshot `old`, which is taken after this line of shell.
     fn new(change: &str) -> Self {
-        let arguments = json!({"snapshot": "old", "roll-back": true, "table": ["shop.carts"]});
+        let arguments = json!({"snapshot": "old", "roll-back": true, "other-ring": true,
+            "table": ["shop.carts"]});
         let job = Self { machine: Machine::default(), arguments };
         job.sh(&format!("{CASSANDRA}\n{change}"));
         job.snapshot("old");
@@ -83,21 +86,24 @@ fn safety_snapshot_has_the_replaced_rows_and_the_ring() {
     job.sh("cd d1/shop/carts-01; echo new | tee nb-3-big-Data.db nb-3-big-Statistics.db");
     job.run(&format!("{CHECKS} {ROLL_BACK}"));
     assert_eq!(job.sh("cat loaded/shop.carts/*Data.db"), "one\ntwo");
-    assert!(
-        job.sh("cat reports").contains("restored") && !job.sh("cat report").contains("Finding")
-    );
 
     // An older copy of the job neither truncates again nor replaces the snapshot.
     job.run("truncate");
     job.assert_refused("snapshot", "already truncated");
     job.run("clear");
+    assert!(
+        job.sh("cat reports").contains("restored") && !job.sh("cat report").contains("Finding")
+    );
     job.assert_refused("truncate", "is gone");
     assert_eq!(job.sh("cat sent"), r#"TRUNCATE "shop"."carts""#);
 
+    job.arguments["other-ring"] = json!(false);
+    job.assert_refused("check", "add --other-ring");
     job.arguments["snapshot"] = json!("before-restore-job");
     job.run("check download");
     assert_eq!(job.sh("cat d1/.quorate-*/backups/data/shop/carts/*Data.db"), "one\ntwo\nnew");
     job.sh("printf 1 >start");
+    job.arguments["other-ring"] = json!(true);
     job.assert_refused("check", "the ring has changed since the snapshot");
 }
 
@@ -142,9 +148,67 @@ fn truncation_is_awaited_and_counter_write_is_reported() {
     job.sh("echo ': >late; echo cql-unavailable; exit 1' >on-change");
     job.run("truncate");
     job.sh("test ! -e late; echo 1 >writes");
-    job.run("load verify");
+    job.run("load verify clear");
     assert!(job.sh("cat report").contains("Finding(\"counters were written"));
     job.sh("grep -x invalidatecountercache calls");
+}
+
+#[test]
+fn retry_truncates_only_what_is_left() {
+    let mut job = Job::new(&format!(
+        "mkdir d1/shop/more-02; sed s/carts/more/ {SCHEMA} >d1/shop/more-02/schema.cql"
+    ));
+    job.arguments["table"] = json!(["shop"]);
+    job.run(&format!("{CHECKS} quiet snapshot"));
+    job.sh("echo 'case $1 in *more*) echo cql; exit 1 ;; esac' >on-change");
+    job.assert_refused("truncate", "cannot truncate shop.more");
+    job.sh("echo ': >unflushed' >on-change");
+    job.assert_refused("truncate", "has left rows in shop.more");
+    job.sh("echo 'rm unflushed' >on-change");
+    job.run("truncate");
+    assert_eq!(job.sh("grep -c carts sent; grep -c more sent"), "1\n3");
+}
+
+#[test]
+fn streamed_sstable_is_reported_but_not_one_of_a_failed_load() {
+    let arrival = ": >d1/shop/carts-01/nb-7-big-Data.db";
+    for is_streamed in [true, false] {
+        let job = Job::new(&format!("echo '{arrival}; rm before-import; exit 1' >before-import"));
+        job.run(&format!("{CHECKS} quiet snapshot truncate"));
+        job.sh(if is_streamed { arrival } else { ":" });
+        job.assert_refused("load", "nodetool import");
+        job.run("load verify");
+        assert_eq!(job.sh("cat loaded/shop.carts/*Data.db"), "one\ntwo");
+        assert_eq!(job.sh("cat report").contains("replaced rows may be back"), is_streamed);
+    }
+}
+
+#[test]
+fn lost_import_that_opened_no_file_is_made_again() {
+    let mut job = Job::new(":");
+    job.arguments["roll-back"] = json!(false);
+    job.run(CHECKS);
+    // The test's Cassandra has only the files open whose names begin with `nb`.
+    for (format, loaded) in [("nb", ""), ("xx", "one\ntwo")] {
+        job.sh(&format!(
+            r#"mkdir -p loaded; cat >before-import <<'END'
+            [ -n "$(ls "$5")" ] || {{ rm before-import; exit 0; }}
+            rm "$5"/*; : >d1/shop/carts-01/{format}-9-big-Data.db; exit 1
+END"#
+        ));
+        run(&job.machine.node("load").with_jmx_change(), &job.args()).unwrap();
+        assert_eq!(job.sh("find loaded -name '*Data.db' -exec cat {} + | sort"), loaded);
+    }
+}
+
+#[test]
+fn damaged_snapshot_is_refused_before_the_question() {
+    let job = Job::new("printf 4162300063 >d1/shop/carts-01/nb-1-big-Digest.crc32");
+    job.run("check download");
+    job.sh("echo ONE >d1/shop/carts-01/snapshots/old/nb-1-big-Data.db");
+    job.assert_refused("download", "nb-1-big-Data.db of the snapshot does not match");
+    job.sh("echo Index.db >d1/shop/carts-01/snapshots/old/nb-1-big-TOC.txt");
+    job.assert_refused("download", "lacks shop/carts/nb-1-big-Index.db");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! The calls that concern other nodes. The test's node is the whole ring, and needs no repair.
 use super::{Machine, denied};
 use quorate_sdk::{
-    CallError, Finished, PeerScript, RemainingRanges, RepairQuery, RepairedRanges, Repairs,
-    Request, RingState, Script, Tunables,
+    CallError, Finished, JmxChange, JmxOperation, JmxOptions, PeerScript, RemainingRanges,
+    RepairQuery, RepairedRanges, Repairs, Request, RingState, Script, Tunables,
 };
 use std::collections::BTreeMap;
 
@@ -15,6 +15,24 @@ impl PeerScript for &Machine {
         request: &Request,
     ) -> Result<Finished, CallError> {
         self.run_script(text, args, request)
+    }
+}
+
+/// An import that fails loses its answer.
+impl JmxChange for &Machine {
+    fn invoke(
+        &self,
+        operation: &JmxOperation,
+        _: &JmxOptions,
+    ) -> Result<serde_json::Value, CallError> {
+        let JmxOperation::ImportSstables { keyspace, table, directory, .. } = operation else {
+            return denied();
+        };
+        let words: [&str; 5] = ["import", "--no-tokens", keyspace, table, directory];
+        match self.cassandra(&words.map(String::from)).succeeded() {
+            true => Ok(serde_json::json!([])),
+            false => Err(CallError::new("lost", "the connection has ended")),
+        }
     }
 }
 
