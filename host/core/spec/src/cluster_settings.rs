@@ -196,17 +196,6 @@ fn check_table_pattern(text: &str) -> Result<(), String> {
     }
 }
 
-/// Refuses each form in which rclone takes a login or options, which may be secrets.
-fn check_store(url: &str) -> Result<(), String> {
-    let (remote, path) = url.split_once(':').unwrap_or((url, ""));
-    match remote.is_empty() || remote.contains([',', '=', '@']) || path.contains(['@', '?', ':']) {
-        true => {
-            Err("takes no login, port or options: put them into rclone.conf on the nodes".into())
-        }
-        false => Ok(()),
-    }
-}
-
 /// All settings, in the order in which they are applied. A user comes before its password.
 pub const SETTINGS: &[Setting] = {
     use SettingKind::{List, Number, Path, Paths, Provider, Secret, Switch, SwitchOrText, Text};
@@ -255,7 +244,7 @@ pub const SETTINGS: &[Setting] = {
                 s.cluster.iter_mut().try_for_each(|cluster| some(&mut cluster.conf_dir, v))
             })
         },
-        setting("store", Text, |_, url| check_store(url)),
+        setting("store", Text, |_, url| crate::store_urls::check_store(url)),
         Setting {
             parent: Some("store"),
             ..setting(STORE_KEY_SETTING, Secret, |_, v| v.parse::<SecretReference>().map(drop))

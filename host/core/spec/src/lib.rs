@@ -29,6 +29,7 @@ mod provider;
 mod roles;
 mod saved_flag_hints;
 mod secret_reference;
+mod store_urls;
 mod suggested_lines;
 mod table_flags;
 mod targets;
@@ -70,6 +71,7 @@ pub use provider::{
 };
 pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles, rename_flags};
 pub use secret_reference::SecretReference;
+pub use store_urls::store_urls;
 pub use suggested_lines::{with_cluster_flags, works_on_cluster};
 pub use table_flags::{KEYSPACE_OR_TABLE, excludes_tables, narrows_tables, takes_tables};
 pub use targets::{Addressing, Targets};

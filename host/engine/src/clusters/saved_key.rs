@@ -1,8 +1,9 @@
 //! Gives a command the key that its cluster saves for the backup store.
 use quorate_contract::{ArgumentRole, CommandRole};
-use quorate_spec::{ArgumentValue, ClusterSpec, CommandRoles, STORE_KEY_SETTING, Spec};
+use quorate_spec::{ArgumentValue, ClusterSpec, CommandRoles, STORE_KEY_SETTING, Spec, store_urls};
+use std::collections::BTreeSet;
 
-/// Adds the saved key to `spec`, if that uses the saved store and has no key of its own.
+/// Adds the saved key to `spec`, if that uses only saved stores and has no key of its own.
 ///
 /// # Errors
 /// The job would make a backup without a key, and the request does not say that it should.
@@ -22,9 +23,13 @@ pub(super) fn apply_key(
     {
         return Ok(());
     }
-    let place = |urls: &[String]| urls.last().map(|url| url.trim_end_matches('/').to_owned());
+    let places = |values: &[String]| {
+        let urls = values.last().into_iter().flat_map(|value| store_urls(value));
+        BTreeSet::from_iter(urls.map(|url| url.trim_end_matches('/').to_owned()))
+    };
     if let Some(ArgumentValue::Texts(store)) = roles.value(ArgumentRole::Store, &spec.arguments)
-        && place(store) == place(&cluster.texts("store"))
+        && !store.is_empty()
+        && places(store).is_subset(&places(&cluster.texts("store")))
     {
         spec.arguments.insert(name.into(), ArgumentValue::Texts(key.texts()));
         return Ok(());
@@ -69,6 +74,8 @@ mod tests {
     fn saved_key_is_only_for_the_saved_store() {
         assert_eq!(key_of(&[], json!({"to": ["s3://a/"]}), &[]), Some(json!(["file:/k"])));
         assert_eq!(key_of(&[], json!({"to": ["s3://a/b"]}), &[]), Some(Value::Null));
+        assert_eq!(key_of(&[], json!({"to": ["x=s3://a"]}), &[]), Some(json!(["file:/k"])));
+        assert_eq!(key_of(&[], json!({"to": ["x=s3://a,y=s3://b"]}), &[]), Some(Value::Null));
         let typed = json!({"to": ["s3://a"], "key": ["env:K"]});
         assert_eq!(key_of(&[], typed, &[]), Some(json!(["env:K"])));
     }

@@ -13,6 +13,7 @@ use quorate_sdk::{
     BackupReport, Backups, Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts,
     Nodetool, Outcome, Replicas, Script,
 };
+use std::collections::BTreeSet;
 
 const RECORDS: &str = include_str!("records.sh");
 /// The keyspaces with the schema and the roles, which every backup has.
@@ -34,6 +35,10 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
 ) -> Result<Outcome, Failure> {
     let node = store.node();
     let mut members = node.host().topology()?.nodes;
+    let targets = BTreeSet::from_iter(node.context().targets.iter().flatten());
+    let chosen = members.iter().filter(|member| targets.contains(&member.key));
+    let data_centers = BTreeSet::from_iter(chosen.map(|member| member.data_center.clone()));
+    let store = &store.of_data_centers(&data_centers)?;
     members.retain(owns_data);
     if node.host().now_ms() > node.context().created_ms + MAX_RING_AGE_MS {
         check_ring(store, members.len())?;
@@ -67,18 +72,28 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
         );
     }
     // `StartRecord` is released, and cannot gain a field.
-    let with_label = format!("{{\"label\":{},", to_json_line(&label)?.trim_end());
-    let mut input = inventory.start_line(&start, ring)?.replacen('{', &with_label, 1)
-        + &to_json_line(&members)?;
+    let mut added = format!("{{\"label\":{},", to_json_line(&label)?.trim_end());
+    if !store.is_single() {
+        let all = BTreeSet::from_iter(members.iter().map(|member| member.data_center.clone()));
+        for (key, names) in [("data-centers", data_centers), ("ring-data-centers", all)] {
+            added += &format!("\"{key}\":{},", to_json_line(&names)?.trim_end());
+        }
+    }
+    let mut input =
+        inventory.start_line(&start, ring)?.replacen('{', &added, 1) + &to_json_line(&members)?;
     if let Ok(schema) = &schema {
         input += &to_json_line(schema)?;
         input.extend(schema.iter().flat_map(|object| [&object.statements, "\n\n"]));
     }
     input.insert_str(0, &to_json_line(&replication)?);
     let script = [quorate_backup_store::PLACEMENT_SCRIPT, RECORDS].concat();
-    let call = store.step(&script, "begin_backup", &[NODETOOL_CALL.into()]).env("TAG", tag);
-    let end = call.env("JOB_MS", start.job_ms.to_string()).stdin(input).check()?;
-    if end.stdout.text()?.lines().any(|line| line == "no tokens") {
+    let mut lacks_tokens = false;
+    for store in store.each() {
+        let call = store.step(&script, "begin_backup", &[NODETOOL_CALL.into()]).env("TAG", tag);
+        let end = call.env("JOB_MS", start.job_ms.to_string()).stdin(input.clone()).check()?;
+        lacks_tokens |= end.stdout.text()?.lines().any(|line| line == "no tokens");
+    }
+    if lacks_tokens {
         node.warn(
             "cannot record the tokens of `nodetool ring`, so `restore-cluster` will need every \
              node of this backup",
@@ -123,14 +138,22 @@ fn read_schema<H: Host + Cql>(node: &Node<H>) -> Result<Vec<SchemaObject>, Failu
 /// One node's part of a differential backup.
 pub(crate) struct NodeUpload<'a, H> {
     pub(crate) store: &'a Store<'a, H>,
+    /// The store of the node's data center.
+    pub(crate) own_store: Store<'a, H>,
     pub(crate) snapshot: NodeSnapshot<'a, H>,
 }
 
 impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
-        let script = [RECORDS, SCRIPT, include_str!("differential.sh")].concat();
-        self.store.step(&script, name, directories).env("TAG", tag)
+        let script = [
+            RECORDS,
+            quorate_node_data::CHECK_SSTABLES_SCRIPT,
+            SCRIPT,
+            include_str!("differential.sh"),
+        ]
+        .concat();
+        self.own_store.step(&script, name, directories).env("TAG", tag)
     }
 
     /// Takes the snapshot, once the node is known to reach the store.
@@ -186,7 +209,7 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<
         };
         let corrupt = corrupt_files(&output);
         if !corrupt.is_empty() {
-            self.store.report_damage(&[]);
+            self.own_store.report_damage(&[]);
         }
         let content = Some((part, &manifest));
         let end = finish_node(self.store, &manifest.tag, content, &self.snapshot.directories)?;
@@ -220,24 +243,25 @@ pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     directories: &[String],
 ) -> Result<&'static str, Failure> {
     let (node, (part, manifest)) = (store.node(), content.unzip());
-    let call = store.step(RECORDS, "finish_node", directories).env("TAG", tag);
+    let call = store.own()?.step(RECORDS, "finish_node", directories).env("TAG", tag);
     let call = call.env("PART", part.as_ref().map_or("", |part| &part.name));
     let (job_ms, targets) = (node.context().created_ms, node.context().target_count as usize);
     let key = node.facts().key.clone();
     let record = NodeRecord { job_ms, key, finished_ms: node.host().now_ms(), part };
     let input = to_json_line(&record)? + &manifest.map_or(Ok(String::new()), |it| it.to_json())?;
     let output = answer(call.env("RECORD", store.node_record_name()).stdin(input))?;
-    if output.lines().last().and_then(|it| it.parse().ok()).is_some_and(|it: usize| it < targets) {
-        return Ok("");
+    let (mut counts, mut is_damaged) = (Vec::new(), false);
+    for store in store.of_running_backup(tag)?.each() {
+        let output = match store.serves(&node.facts().data_center) {
+            true => output.clone(),
+            false => answer(store.step(RECORDS, "count_other_records", &[]).env("TAG", tag))?,
+        };
+        is_damaged |= output.lines().any(|line| line == "damaged");
+        let count = output.lines().last().and_then(|line| line.parse().ok());
+        counts.push((store, count.unwrap_or(targets)));
     }
-    let (start, members, records) = store.progress(tag)?;
-    if records.len() < targets {
-        return Ok("");
-    }
-    let finish = FinishRecord::new(job_ms, &members, &records);
-    let input = to_json_line(&finish)? + &to_json_line(&records)?;
-    store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
-    if output.lines().any(|line| line == "damaged") {
+    let Some((start, finish)) = finish_backup(&counts, tag, targets)? else { return Ok("") };
+    if is_damaged {
         node.host().report_backups(&BackupReport::Made { complete: false })?;
         return Ok("; the backup is damaged, because a node has a corrupt SSTable");
     }
@@ -249,6 +273,40 @@ pub(crate) fn finish_node<H: Host + Script + Files + Backups>(
     let (some, all) = (finish.nodes, start.members);
     node.warn(&format!("the backup {tag} is partial: it has {some} of {all} nodes"));
     Ok("; the backup is partial")
+}
+
+/// Finishes the backup in each store, if all `targets` have a record. `counts` has the number of
+/// records in each store. Returns the records that describe the whole backup.
+fn finish_backup<H: Host + Script + Files>(
+    counts: &[(Store<'_, H>, usize)],
+    tag: &str,
+    targets: usize,
+) -> Result<Option<(StartRecord, FinishRecord)>, Failure> {
+    if counts.iter().map(|(_, count)| count).sum::<usize>() < targets {
+        return Ok(None);
+    }
+    let (mut start, mut members, mut pieces) = (StartRecord::default(), Vec::new(), Vec::new());
+    for (store, count) in counts {
+        let mut records = Vec::new();
+        if *count > 0 {
+            (start, members, records) = store.progress(tag)?;
+        }
+        pieces.push(records);
+    }
+    // Two URLs may lead to the same store.
+    let mut all = pieces.concat();
+    all.sort_by(|left, right| left.key.cmp(&right.key));
+    all.dedup_by(|left, right| left.key == right.key);
+    if all.len() < targets.max(1) {
+        return Ok(None);
+    }
+    for ((store, _), records) in counts.iter().zip(&pieces) {
+        let finish = FinishRecord::new(start.job_ms, &members, records);
+        let input = to_json_line(&finish)? + &to_json_line(records)?;
+        store.step(RECORDS, "finish_backup", &[]).env("TAG", tag).stdin(input).check()?;
+    }
+    let finish = FinishRecord::new(start.job_ms, &members, &all);
+    Ok(Some((start, finish)))
 }
 
 #[cfg(test)]

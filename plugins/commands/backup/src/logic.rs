@@ -11,7 +11,7 @@ use quorate_lifecycle::{DirectorySettings, Paths, check_tag};
 use quorate_node_data::Transfer;
 use quorate_sdk::{
     Args, BackupReport, Backups, Cql, Failure, Files, Host, Node, Nodetool, Outcome, Replicas,
-    ResultNote, Script, Shell, Stages,
+    ResultNote, Results, Script, Shell, Stages,
 };
 
 /// The stages of a backup with Medusa.
@@ -32,7 +32,7 @@ enum PartStage {
 ///
 /// # Errors
 /// The step that failed. After a failed upload the snapshot stays, for the next attempt.
-pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backups>(
+pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backups + Results>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
@@ -117,7 +117,7 @@ fn run_with_command<H: Host + Nodetool + Replicas + Script + Files + Backups>(
     }
 }
 
-fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups>(
+fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups + Results>(
     store: &Store<'_, H>,
     args: &Args,
     tag: String,
@@ -136,7 +136,8 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups
         }
         _ => {
             let (snapshot, settings) = find_snapshot(node, args, tag)?;
-            let (part, is_full) = (NodeUpload { store, snapshot }, args.flag("full")?);
+            let (part, is_full) =
+                (NodeUpload { store, own_store: store.own()?, snapshot }, args.flag("full")?);
             match node.stage()? {
                 PartStage::Snapshot => {
                     clear_old_snapshots(&part.snapshot, Some(store));

@@ -1,7 +1,8 @@
 //! `backup --keep-*`: purges the backup's label once the backup is complete.
 use quorate_backup_store::{BackupState, Purge, PurgeTarget, Retention, Store};
 use quorate_sdk::{
-    AfterFailure, Args, Argument, Backups, Failure, Files, Host, Outcome, Script, Select, Stage,
+    AfterFailure, Args, Argument, Backups, Failure, Files, Host, Outcome, Results, Script, Select,
+    Stage,
 };
 
 /// The names of the stages.
@@ -28,12 +29,12 @@ pub(crate) fn add_stages(args: &Args, stages: &mut Vec<Stage>) -> Result<(), Fai
 }
 
 /// Runs one of [`STAGES`] after the backup `tag`.
-pub(crate) fn run<H: Host + Script + Files + Backups>(
+pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     store: &Store<'_, H>,
     args: &Args,
     tag: &str,
 ) -> Result<Outcome, Failure> {
-    let (node, backup) = (store.node(), store.find(tag)?);
+    let (node, backup) = (store.node(), store.of_running_backup(tag)?.find(tag)?);
     let is_sweep = node.context().stage == "sweep";
     if backup.state() != BackupState::Complete || backup.is_damaged {
         let text = format!("nothing is purged, because {tag} is {}", backup.state_word());

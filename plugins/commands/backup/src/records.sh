@@ -53,7 +53,7 @@ list_backup() {
 count_members() { "$@" status | grep -c '^[UD][NLM] '; }
 
 # Reads the node's record and its manifest. Takes the data directories if the node has a part.
-# Prints `damaged` if any node has a corrupt file, and then how many nodes have a record now.
+# Prints the same as count_records.
 finish_node() {
     open_store
     mkdir "$scratch/second"
@@ -61,9 +61,20 @@ finish_node() {
         [ ! -s "$extra" ] || cp "$extra" "$scratch/second/${RECORD%.json}.${extra##*/}"
     done
     put_pair "$TAG.json" "lists/$PART" "$RECORD" "backups/$TAG/nodes"
+    count_records
+}
+
+# For the store of another data center.
+count_other_records() {
+    open_store
+    count_records
+}
+
+# Prints `damaged` if any node has a corrupt file, and then how many nodes have a record now.
+count_records() {
     list_backup
     if grep -q '^nodes/.*\.corrupt$' "$scratch/records"; then echo damaged; fi
-    grep -c '^nodes/.*\.json$' "$scratch/records"
+    grep -c '^nodes/.*\.json$' "$scratch/records" || [ $? = 1 ]
 }
 
 # Reads the finish record and nodes.json.

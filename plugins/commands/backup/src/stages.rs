@@ -147,6 +147,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     Transfer::read(&args)?;
     let after_failure = AfterFailure::GoOn;
     let method = Method::read(&args)?;
+    if let Method::Store(store) = &method {
+        let targets = BTreeSet::from_iter(&context.targets);
+        let mut nodes = context.nodes.iter().filter(|node| targets.contains(&node.key));
+        nodes.try_for_each(|node| store.check_data_center(&node.data_center))?;
+    }
     if context.dry_run && !matches!(method, Method::Medusa) {
         let summary = "Find and measure the data to back up";
         return Ok(PlanDocument { stages: vec![Stage::at_once("preview", summary)] });

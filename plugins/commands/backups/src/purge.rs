@@ -3,11 +3,11 @@ use crate::report::{backup_table, json_line, print, table, to_json};
 use quorate_backup_store::{Backup, OldSnapshots, Purge, PurgeResult, PurgeTarget, Store};
 use quorate_lifecycle::Paths;
 use quorate_membership::text::utc;
-use quorate_sdk::{Args, Backups, Failure, Files, Host, Nodetool, Outcome, Script};
+use quorate_sdk::{Args, Backups, Failure, Files, Host, Nodetool, Outcome, Results, Script};
 use serde_json::{Map, json};
 
 /// Removes the backups' records, and prints the backups. A dry run says why each other one stays.
-pub(crate) fn expire<H: Host + Script + Files + Backups>(
+pub(crate) fn expire<H: Host + Script + Files + Backups + Results>(
     store: &Store<'_, H>,
     purge: &Purge<'_>,
     is_json: bool,

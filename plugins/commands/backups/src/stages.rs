@@ -14,12 +14,12 @@ use quorate_sdk::{
 };
 use std::collections::BTreeSet;
 
-/// The most nodes that read from the store at one time.
+/// The most nodes that read from the store at one time, unless `--bandwidth` limits each.
 const MAX_CONCURRENCY: u32 = 8;
 
 /// Returns the manifest of `backups`.
 pub fn manifest() -> Manifest {
-    let summary = "List, show, pin, verify, drill or purge the backups in a store";
+    let summary = "List, show, pin, verify, drill or purge backups";
     Manifest {
         arguments: options::arguments(),
         dc_parallel: true,
@@ -71,9 +71,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         once: true,
         ..Stage::at_once(name, summary)
     };
+    let is_paced = !args.flag("quick")? && args.text("bandwidth")?.is_some_and(|it| it != "off");
     let on_all = |name, summary| Stage {
         select: select.clone(),
-        max_concurrency: Some(MAX_CONCURRENCY),
+        max_concurrency: (!is_paced).then_some(MAX_CONCURRENCY),
         after_failure: AfterFailure::GoOn,
         ..Stage::at_once(name, summary)
     };
@@ -91,6 +92,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Action::Pin(_) => vec![on_one("pin", "Protect the backup from every purge")],
         Action::Unpin(_) => vec![on_one("unpin", "Let a purge remove the backup again")],
     };
+    if matches!(options.action, Action::Verify { .. }) && !options.store.is_single() {
+        stages.insert(0, on_one(verify::ASSIGN_STAGE, "Choose the nodes that read each store"));
+    }
     plan_latest(&args, &mut stages)?;
     if verifies_newest(&options) {
         stages.insert(0, latest_stage(select));
@@ -122,6 +126,9 @@ pub fn run<H: Host + Script + Files + Nodetool + Backups + Results>(
             node.set_value(&tag)?;
             Ok(Outcome::done(format!("the newest finished backup is {tag}")))
         }
+        Action::Verify { .. } if node.context().stage == verify::ASSIGN_STAGE => {
+            store.assign_nodes().map(|()| Outcome::done("chose the nodes that read each store"))
+        }
         _ if is_choosing => store.choose_latest_of_label(options.label),
         Action::Drill => drill::run(store, args),
         Action::List => report::list(&store, &options),
@@ -138,5 +145,24 @@ pub fn run<H: Host + Script + Files + Nodetool + Backups + Results>(
             store.sweep(purge)
         }
         Action::Purge(purge) => purge::expire(&store, purge, options.is_json),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bandwidth_alone_limits_a_full_verify() {
+        let cases = [("50M", false, None), ("off", false, Some(8)), ("50M", true, Some(8))];
+        for (bandwidth, quick, limit) in cases {
+            let given = serde_json::json!({
+                "action": "verify", "store": "s3://b", "bandwidth": bandwidth, "quick": quick,
+            });
+            let arguments = serde_json::from_value(given).unwrap_or_default();
+            let planned = plan(&PlanContext { arguments, ..Default::default() }).ok();
+            let verify = planned.and_then(|mut document| document.stages.pop());
+            assert_eq!(verify.map(|stage| stage.max_concurrency), Some(limit));
+        }
     }
 }

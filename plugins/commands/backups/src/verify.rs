@@ -10,6 +10,9 @@ use quorate_sdk::{
 };
 use serde_json::json;
 
+/// The stage that comes first if there are several stores.
+pub(crate) const ASSIGN_STAGE: &str = "assign";
+
 /// Verifies the run's share of a backup, and reports to the history what has changed.
 pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     store: &Store<'_, H>,
@@ -38,7 +41,9 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     node.note(ResultNote::product(good_verdict(&backup, is_quick)));
     if backup.is_damaged {
         if node.context().target_index == 0 {
-            store.step("", "remove_document_mark", &[]).env("TAG", tag).check()?;
+            for (store, _) in store.pieces(&backup)? {
+                store.step("", "remove_document_mark", &[]).env("TAG", tag).check()?;
+            }
         }
         // The whole index is needed only once no mark is left.
         if store.find(tag)?.is_damaged {
@@ -64,19 +69,19 @@ fn good_verdict(backup: &Backup, is_quick: bool) -> String {
 
 /// Verifies the run's share of the parts. The first target also verifies the schema and the ring.
 /// Adds the tags of damaged backups to `damaged`, since a read-only store cannot mark them.
-fn verify_share<H: Host + Script + Files>(
+fn verify_share<H: Host + Script + Files + Results>(
     store: &Store<'_, H>,
     options: &Options<'_>,
     backup: &Backup,
     is_quick: bool,
     damaged: &mut Vec<String>,
 ) -> Result<Outcome, Failure> {
-    let (node, parts) = (store.node(), store.parts(backup)?);
-    let is_whole = backup.finish.as_ref().is_some_and(|it| it.nodes as usize == parts.len());
-    let (tag, share) = (&backup.start.tag, store.share_of(parts));
+    let (node, tag) = (store.node(), &backup.start.tag);
+    let (share, count) = store.share_of_parts(backup, ASSIGN_STAGE)?;
+    let is_whole = backup.finish.as_ref().is_some_and(|it| it.nodes as usize == count);
     let (mut problems, mut passed) = (Vec::new(), String::new());
     let switch = |is_on| if is_on { "yes" } else { "" };
-    for (done, part) in (0..).zip(&share) {
+    for (done, (store, part)) in (0..).zip(&share) {
         node.progress_of(&format!("verifying {}", part.address), done, share.len() as u64);
         let address = part.address.replace(|c: char| !c.is_ascii_hexdigit() && c != '.', ":");
         let call = store.part_step(include_str!("verify.sh"), "verify_part", &[], tag, part);
@@ -102,9 +107,11 @@ fn verify_share<H: Host + Script + Files>(
         }
     }
     if node.context().target_index == 0 {
-        let errors = [store.members(tag).err(), store.schema(backup).err()];
-        let errors = errors.into_iter().chain([store.schema_text(backup).err()]).flatten();
-        problems.extend(errors.map(|failure| failure.message));
+        for (store, _) in store.pieces(backup)? {
+            let errors = [store.members(tag).err(), store.schema(backup).err()];
+            let errors = errors.into_iter().chain([store.schema_text(backup).err()]).flatten();
+            problems.extend(errors.map(|failure| failure.message));
+        }
         if !is_whole {
             problems.push("it is incomplete; `backups show` names the missing nodes".into());
         } else if backup.state() == BackupState::Partial {

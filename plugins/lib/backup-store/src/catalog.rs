@@ -2,6 +2,7 @@
 use crate::{
     Coverage, DOWNLOAD_SCRIPT, FinishRecord, NodeRecord, Part, SchemaObject, StartRecord, Store,
     index::IndexEntry,
+    pieces::{merge, merge_all},
 };
 use quorate_lifecycle::check_tag;
 use quorate_node_data::{BackupManifest, STORE_FORMAT, answer};
@@ -97,11 +98,26 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// # Errors
     /// The store cannot be read.
     pub fn backups(&self) -> Result<Vec<Backup>, Failure> {
-        Ok(sorted_backups(&IndexEntry::parse_all(&self.read_index()?)))
+        let texts = self.read_indexes()?;
+        let indexes = Vec::from_iter(texts.iter().map(|text| IndexEntry::parse_all(text)));
+        Ok(sorted_backups(&merge_all(&indexes)))
     }
 
-    pub(crate) fn read_index(&self) -> Result<String, Failure> {
-        self.document(self.step("", "read_index", &[]))
+    /// Returns each store that has a piece of the backup, with that piece.
+    ///
+    /// # Errors
+    /// A store cannot be read, or a piece has been purged meanwhile (code `absent`).
+    pub fn pieces(&self, backup: &Backup) -> Result<Vec<(Self, Backup)>, Failure> {
+        if self.is_single() {
+            return Ok(vec![(self.clone(), backup.clone())]);
+        }
+        let pieces = self.read_pieces(&backup.start.tag)?;
+        let whole = merge(&Vec::from_iter(pieces.iter().map(|(_, entry)| entry)));
+        if backup.finish.is_some() && whole.and_then(|entry| entry.finish) != backup.finish {
+            let why = format!("a purge has removed {} from a store", backup.start.tag);
+            return Err(Failure::new("absent", why));
+        }
+        Ok(pieces.into_iter().map(|(store, entry)| (store, Backup::of(&entry))).collect())
     }
 
     /// Says that the cluster has no backups, and names the clusters that have some.
@@ -128,9 +144,8 @@ impl<H: Host + Script + Files> Store<'_, H> {
 
     /// Reads only the records of one tag, so that many nodes can ask.
     pub(crate) fn read_entry(&self, tag: &str) -> Result<Option<IndexEntry>, Failure> {
-        check_tag(tag)?;
-        let text = self.document(self.step("", "read_index_of_tag", &[]).env("TAG", tag))?;
-        Ok(IndexEntry::parse_all(&text).remove(tag))
+        let pieces = self.read_pieces(tag)?;
+        Ok(merge(&Vec::from_iter(pieces.iter().map(|(_, entry)| entry))))
     }
 
     pub(crate) fn find_entry(&self, tag: &str) -> Result<IndexEntry, Failure> {
@@ -151,6 +166,16 @@ impl<H: Host + Script + Files> Store<'_, H> {
     /// # Errors
     /// The store cannot be read, or the records of a finished backup are damaged.
     pub fn node_records(&self, backup: &Backup) -> Result<Vec<NodeRecord>, Failure> {
+        let mut records = Vec::new();
+        for (store, piece) in self.pieces(backup)? {
+            records.extend(store.records_of_piece(&piece)?);
+        }
+        records.sort_by(|left, right| left.key.cmp(&right.key));
+        records.dedup();
+        Ok(records)
+    }
+
+    fn records_of_piece(&self, backup: &Backup) -> Result<Vec<NodeRecord>, Failure> {
         let start = &backup.start;
         if let Some(finish) = &backup.finish {
             return self.read_json(&start.tag, &["nodes.json".into(), finish.nodes_sha256.clone()]);

@@ -29,11 +29,18 @@ pub(crate) struct IndexEntry {
     /// The names of the original and the copies that exist.
     pub(crate) names: BTreeMap<String, PinState>,
     pub(crate) damaged_parts: BTreeSet<String>,
+    /// For a backup in several stores, the data centers of the job's targets.
+    pub(crate) data_centers: BTreeSet<String>,
+    /// For a backup in several stores, the data centers that owned data.
+    pub(crate) ring_data_centers: BTreeSet<String>,
 }
 
 /// The members of a start record that older versions do not write.
 #[derive(Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
 struct StartAdditions {
+    data_centers: BTreeSet<String>,
+    ring_data_centers: BTreeSet<String>,
     label: Option<String>,
     ring: Option<RingRecord>,
 }
@@ -94,7 +101,9 @@ impl IndexEntry {
             None => PinState::Unfinished,
         };
         if self.names.is_empty() || self.finish.is_none() && finish.is_some() {
-            let StartAdditions { label, ring } = serde_json::from_str(content).unwrap_or_default();
+            let StartAdditions { data_centers, ring_data_centers, label, ring } =
+                serde_json::from_str(content).unwrap_or_default();
+            (self.data_centers, self.ring_data_centers) = (data_centers, ring_data_centers);
             let label = label.filter(|label| check_tag(label).is_ok());
             self.label = label.unwrap_or_else(|| label_in(tag).into());
             (self.start, self.finish, self.ring, self.source) = (start, finish, ring, name.into());

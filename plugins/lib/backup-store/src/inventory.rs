@@ -2,9 +2,10 @@
 //!
 //! Rings with one `cluster_name` share a directory, such as a cluster and its restored copy.
 use crate::{
-    Backup, StartRecord, Store,
+    Backup, BackupState, Coverage, StartRecord, Store,
     catalog::sorted_backups,
     index::{IndexEntry, PinState, parse_mark, tag_of},
+    pieces::merge_all,
     to_json_line,
 };
 use quorate_lifecycle::check_tag;
@@ -24,6 +25,8 @@ pub struct Inventory {
     /// The backups of all rings, oldest first.
     pub backups: Vec<Backup>,
     entries: BTreeMap<String, IndexEntry>,
+    /// The entries of each store, in the order of `Store::each`.
+    pub(crate) indexes: Vec<BTreeMap<String, IndexEntry>>,
     /// The number and the record of each tag's ring.
     rings: BTreeMap<String, (u32, RingRecord)>,
     /// The tag and the part of each mark whose bad files may be in unmarked backups.
@@ -38,6 +41,17 @@ impl Inventory {
     /// Returns the name under which the store has the backup's records.
     pub(crate) fn source_of<'a>(&'a self, backup: &'a Backup) -> &'a str {
         self.entry_of(backup).map_or(&backup.start.tag, |entry| &entry.source)
+    }
+
+    /// Returns `true` if the backup is complete, or may be so with stores that the job lacks.
+    pub(crate) fn may_be_complete(&self, backup: &Backup) -> bool {
+        let is_piece = |entry: &IndexEntry| {
+            let coverage = entry.finish.as_ref().map(|finish| &finish.coverage);
+            matches!(coverage, Some(Coverage::DataCenters(_)))
+                && !entry.data_centers.is_empty()
+                && entry.data_centers.is_superset(&entry.ring_data_centers)
+        };
+        backup.state() == BackupState::Complete || self.entry_of(backup).is_some_and(is_piece)
     }
 
     /// Returns the `--label` with which one of these backups was made.
@@ -153,12 +167,15 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
     /// # Errors
     /// The store or the cluster's history cannot be read.
     pub fn inventory(&self) -> Result<Inventory, Failure> {
-        let index = self.read_index()?;
-        let entries = IndexEntry::parse_all(&index);
+        let texts = self.read_indexes()?;
+        let indexes = Vec::from_iter(texts.iter().map(|text| IndexEntry::parse_all(text)));
+        let entries = merge_all(&indexes);
         let recorded =
             entries.iter().filter_map(|(tag, entry)| Some((tag.clone(), entry.ring.clone()?)));
         let mut records = BTreeMap::from_iter(recorded);
-        self.add_old_rings(&entries, &mut records)?;
+        for (store, index) in self.each().iter().zip(&indexes) {
+            store.add_old_rings(index, &mut records)?;
+        }
         let distinct = Vec::from_iter(BTreeSet::from_iter(records.values().cloned()));
         let numbers = self.node().host().group_rings(&distinct)?;
         let numbered = |(tag, record): (String, RingRecord)| {
@@ -168,7 +185,12 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
             backups: sorted_backups(&entries),
             entries,
             rings: records.into_iter().filter_map(numbered).collect(),
-            unspread_marks: index.lines().filter_map(unspread_mark).collect(),
+            indexes,
+            unspread_marks: texts
+                .iter()
+                .flat_map(|text| text.lines())
+                .filter_map(unspread_mark)
+                .collect(),
         })
     }
 

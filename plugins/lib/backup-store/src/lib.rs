@@ -7,6 +7,7 @@
 
 mod acceptance;
 mod catalog;
+mod drill_damage;
 mod index;
 mod inventory;
 mod judge;
@@ -14,14 +15,17 @@ mod latest;
 mod node_files;
 mod node_source;
 mod old_snapshots;
+mod pieces;
 mod pins;
 mod placement;
 mod purge;
 mod purge_choice;
+mod purge_pieces;
 mod records;
 mod remains;
 mod retention;
 mod schema;
+mod shares;
 mod store;
 mod table_sizes;
 mod url;

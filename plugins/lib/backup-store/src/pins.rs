@@ -12,6 +12,15 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
     /// # Errors
     /// The backup is absent or unfinished, a purge came first, or the store cannot be written.
     pub fn pin(&self, tag: &str) -> Result<bool, Failure> {
+        if !self.is_single() {
+            let backup = self.find(tag)?;
+            let mut pieces = self.pieces(&backup)?;
+            // An unfinished piece is refused before any other is pinned.
+            pieces.sort_by_key(|(_, piece)| piece.finish.is_some());
+            return pieces
+                .iter()
+                .try_fold(false, |is_new, (store, _)| Ok(store.pin(tag)? || is_new));
+        }
         let inventory = self.inventory()?;
         let entry = self.find_entry(tag)?;
         let backup = Backup::readable(&entry)?;
@@ -43,6 +52,12 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
     /// The backup is absent, or the store cannot be written.
     pub fn unpin(&self, tag: &str) -> Result<bool, Failure> {
         let mut names = self.find_entry(tag)?.names;
+        if !self.is_single() {
+            let pieces = self.read_pieces(tag)?;
+            return pieces
+                .iter()
+                .try_fold(false, |had_pin, (store, _)| Ok(store.unpin(tag)? || had_pin));
+        }
         names.retain(|_, state| *state != PinState::Unpinned);
         let pins = Vec::from_iter(names.into_keys());
         if !pins.is_empty() {

@@ -8,9 +8,11 @@ use quorate_sdk::{
     Args, Argument, ArgumentKind, ArgumentRole, Call, Failure, Files, Host, Node, Script, argument,
 };
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// The shell functions that download a node's files. Put them before the script of a step.
 pub const DOWNLOAD_SCRIPT: &str = concat!(include_str!("download.sh"), include_str!("remains.sh"));
+pub(crate) const PIECES_SCRIPT: &str = include_str!("pieces.sh");
 const FUNCTIONS: &str = concat!(
     include_str!("crypt.sh"),
     include_str!("store.sh"),
@@ -27,7 +29,8 @@ const KEY_FLAG: &str = "encrypt-key-from";
 /// The values of `--store`, `--bandwidth` and `--encrypt-key-from`.
 #[derive(Clone, Debug)]
 pub struct StoreOptions {
-    url: StoreUrl,
+    /// Never empty.
+    urls: Vec<StoreUrl>,
     bandwidth: String,
     key_handle: Option<String>,
 }
@@ -35,7 +38,7 @@ pub struct StoreOptions {
 impl StoreOptions {
     /// Describes `--store` and `--bandwidth`, which has this default.
     pub fn arguments(bandwidth: &str) -> [Argument; 2] {
-        let store = "s3://BUCKET/PREFIX, gs://…, azure://…, file:///DIR, or rclone's REMOTE:PATH";
+        let store = "s3://BUCKET/PREFIX, gs://…, azure://…, file:///DIR, REMOTE:PATH or DC=URL,…";
         let limit = "Bytes per second on each node for --store, such as 50M, or off";
         [
             argument("store", ArgumentKind::Text, store).with_role(ArgumentRole::Store),
@@ -66,12 +69,12 @@ impl StoreOptions {
             let why = "--bandwidth takes a whole number with K, M or G, such as 50M, or off";
             return Err(Failure::usage(why).for_argument("bandwidth"));
         }
-        let url = args.text("store")?.map(StoreUrl::parse).transpose()?;
+        let urls = args.text("store")?.map(StoreUrl::parse_all).transpose()?;
         let key_handle = args.text(KEY_FLAG)?.map(String::from);
-        if url.is_none() && key_handle.is_some() {
+        if urls.is_none() && key_handle.is_some() {
             return Err(Failure::usage("--encrypt-key-from needs --store").for_argument(KEY_FLAG));
         }
-        Ok(url.map(|url| Self { url, bandwidth: bandwidth.into(), key_handle }))
+        Ok(urls.map(|urls| Self { urls, bandwidth: bandwidth.into(), key_handle }))
     }
 
     /// Reads the arguments of a command that cannot work without a store.
@@ -83,6 +86,23 @@ impl StoreOptions {
         Self::read(args)?.ok_or_else(|| Failure::usage(why).for_argument("store"))
     }
 
+    /// Returns `false` if data centers have different stores.
+    pub fn is_single(&self) -> bool {
+        self.urls.len() == 1
+    }
+
+    /// Checks that the nodes of a data center have a store for their backups.
+    ///
+    /// # Errors
+    /// They have none (code `usage`).
+    pub fn check_data_center(&self, name: &str) -> Result<(), Failure> {
+        if self.urls.iter().any(|url| url.serves(name)) {
+            return Ok(());
+        }
+        let why = format!("--store has no store for the data center {name}: add {name}=URL");
+        Err(Failure::usage(why).for_argument("store"))
+    }
+
     /// Returns the backups of `cluster` in this store, as the run's node reaches them.
     pub fn open<'a, H>(&self, node: &'a Node<H>, cluster: &str) -> Store<'a, H> {
         let (options, cluster) = (self.clone(), cluster.into());
@@ -90,7 +110,7 @@ impl StoreOptions {
     }
 }
 
-/// The backups of one cluster in a store.
+/// The backups of one cluster in a store, or in the stores of its data centers.
 pub struct Store<'a, H> {
     node: &'a Node<H>,
     options: StoreOptions,
@@ -99,7 +119,65 @@ pub struct Store<'a, H> {
     is_read_only: bool,
 }
 
+impl<H> Clone for Store<'_, H> {
+    fn clone(&self) -> Self {
+        Self { options: self.options.clone(), cluster: self.cluster.clone(), ..*self }
+    }
+}
+
 impl<'a, H: Host + Script + Files> Store<'a, H> {
+    /// Returns `false` if this stands for several stores.
+    pub fn is_single(&self) -> bool {
+        self.options.is_single()
+    }
+
+    /// Returns each store by itself, in an order that all jobs share.
+    pub fn each(&self) -> Vec<Self> {
+        let only = |url: &StoreUrl| {
+            let mut store = self.clone();
+            store.options.urls = vec![url.clone()];
+            store
+        };
+        self.options.urls.iter().map(only).collect()
+    }
+
+    /// Returns the stores to which the run's node and these data centers back up.
+    ///
+    /// # Errors
+    /// Those of [`StoreOptions::check_data_center`].
+    pub fn of_data_centers(&self, names: &BTreeSet<String>) -> Result<Self, Failure> {
+        let names = || names.iter().chain([&self.node.facts().data_center]);
+        names().try_for_each(|name| self.options.check_data_center(name))?;
+        let mut store = self.clone();
+        store.options.urls.retain(|url| names().any(|name| url.serves(name)));
+        Ok(store)
+    }
+
+    /// Returns the store to which the run's node backs up.
+    ///
+    /// # Errors
+    /// Those of [`StoreOptions::check_data_center`].
+    pub fn own(&self) -> Result<Self, Failure> {
+        self.of_data_centers(&BTreeSet::new())
+    }
+
+    /// Returns `true` if the nodes of this data center back up here.
+    pub fn serves(&self, data_center: &str) -> bool {
+        self.options.urls.iter().any(|url| url.serves(data_center))
+    }
+
+    /// Names one of several stores in a message.
+    pub(crate) fn title(&self) -> String {
+        format!("the store of {}", self.options.urls[0].data_centers.join(" and "))
+    }
+
+    /// Returns all URLs, with that of the data center first.
+    fn urls_near(&self, data_center: &str) -> Vec<&StoreUrl> {
+        let mut urls = Vec::from_iter(&self.options.urls);
+        urls.sort_by_key(|url| !url.serves(data_center));
+        urls
+    }
+
     /// Chooses whether a read that finds damage marks it in the store. A dry run must not.
     #[must_use]
     pub fn marking_damage(self, marks_damage: bool) -> Self {
@@ -128,7 +206,7 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
 
     /// Returns `$STORE/$CLUSTER` of the scripts.
     pub(crate) fn location(&self) -> String {
-        format!("{}/{}", self.options.url.path, self.directory())
+        format!("{}/{}", self.urls_near(&self.node.facts().data_center)[0].path, self.directory())
     }
 
     /// Returns the name of the file that has the record of the run's node.
@@ -144,15 +222,33 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
     }
 
     /// Calls the function `name` of a script, with the functions of `store.sh` at hand. The
-    /// function must be safe to run twice.
+    /// function must be safe to run twice. Of several stores, it opens the one that has its `PART`
+    /// and `TAG`, or else the node's own.
     pub fn step(&self, script: &str, name: &str, arguments: &[String]) -> Call<'a> {
-        let StoreOptions { url, bandwidth, key_handle } = &self.options;
-        let script = [FUNCTIONS, script].concat();
+        self.step_near(&self.node.facts().data_center, script, name, arguments)
+    }
+
+    fn step_near(
+        &self,
+        data_center: &str,
+        script: &str,
+        name: &str,
+        arguments: &[String],
+    ) -> Call<'a> {
+        let StoreOptions { bandwidth, key_handle, .. } = &self.options;
+        let urls = self.urls_near(data_center);
+        let script =
+            [FUNCTIONS, if self.is_single() { "" } else { PIECES_SCRIPT }, script].concat();
         let call = step(self.node, &script, name, arguments)
-            .env("STORE", &url.path)
-            .env("BACKEND", url.default_backend)
+            .env("STORE", &urls[0].path)
+            .env("BACKEND", urls[0].default_backend)
             .env("CLUSTER", self.directory())
             .env("BANDWIDTH", bandwidth);
+        let lines = urls.iter().map(|url| format!("{} {}", url.default_backend, url.path));
+        let call = match self.is_single() {
+            true => call,
+            false => call.env("CANDIDATES", Vec::from_iter(lines).join("\n")),
+        };
         let call = match key_handle {
             Some(handle) => call.secret_env("STORE_CRYPT_KEY", handle),
             None => call,
@@ -170,7 +266,8 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
         tag: &str,
         part: &Part,
     ) -> Call<'a> {
-        let call = self.step(script, name, arguments).env("TAG", tag).env("PART", &part.name);
+        let call = self.step_near(&part.data_center, script, name, arguments);
+        let call = call.env("TAG", tag).env("PART", &part.name);
         call.env("MANIFEST_SHA256", &part.manifest_sha256).env("LIST_SHA256", &part.files.sha256)
     }
 

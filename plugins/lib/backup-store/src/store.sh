@@ -4,6 +4,7 @@
 # Sets $cluster_path to the cluster's directory in the store, $root to the path at which rclone
 # shows its files in plain text, and $scratch to a private directory.
 open_store() {
+    [ -z "${CANDIDATES-}" ] || choose_store
     # sudo's PATH lacks this directory on some systems.
     PATH=$PATH:/usr/local/bin
     command -v rclone >/dev/null || fail "rclone is not on the PATH of $(id -un): install it on this node"

@@ -26,10 +26,17 @@ impl<H: Host + Script + Files> Store<'_, H> {
         backup: &Backup,
         parts: &[&Part],
     ) -> Result<BTreeMap<String, u64>, Failure> {
-        let words = [inventory.source_of(backup).into(), parts.len().to_string()];
-        let mut sums = BTreeMap::new();
-        add_sizes(&mut sums, &self.document(self.step(SCRIPT, "sum_recorded_tables", &words))?);
-        if sums.is_empty() {
+        let (mut sums, mut recorded) = (BTreeMap::new(), 0);
+        for (store, index) in self.each().iter().zip(&inventory.indexes) {
+            let Some(piece) = index.get(&backup.start.tag) else { continue };
+            let count = piece.finish.as_ref().map_or(parts.len(), |finish| finish.nodes as usize);
+            let words = [piece.source.clone(), count.to_string()];
+            let text = store.document(store.step(SCRIPT, "sum_recorded_tables", &words))?;
+            recorded += if text.trim().is_empty() { 0 } else { count };
+            add_sizes(&mut sums, &text);
+        }
+        if recorded != parts.len() {
+            sums.clear();
             for (done, part) in (0..).zip(parts) {
                 check_tag(&part.name)?;
                 self.node().progress_of("reading the file lists", done, parts.len() as u64);

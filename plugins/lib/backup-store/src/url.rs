@@ -18,11 +18,42 @@ pub(crate) struct StoreUrl {
     pub(crate) path: String,
     /// Replaces `REMOTE` on a node that has no such remote; empty if nothing does.
     pub(crate) default_backend: &'static str,
+    /// The data centers that back up to this store; empty for all.
+    pub(crate) data_centers: Vec<String>,
 }
 
 impl StoreUrl {
+    /// Parses `URL` or `DC=URL,DC=URL`. Returns at least one store, ordered by path.
+    pub(crate) fn parse_all(value: &str) -> Result<Vec<Self>, Failure> {
+        if value.split_once('=').is_none_or(|(name, _)| name.contains([':', ','])) {
+            return Ok(vec![Self::parse(value)?]);
+        }
+        let invalid = |why: &str| Failure::usage(format!("--store {why}")).for_argument("store");
+        let is_name =
+            |name: &str| !name.is_empty() && !name.contains(|c: char| c == ':' || c.is_control());
+        let mut stores = Vec::<Self>::new();
+        for entry in value.split(',') {
+            let pair = entry.split_once('=').filter(|(name, _)| is_name(name.trim()));
+            let (name, url) = pair.ok_or_else(|| invalid("must be one URL, or DC=URL,DC=URL"))?;
+            let (name, url) = (name.trim(), Self::parse(url)?);
+            if stores.iter().any(|store| store.serves(name)) {
+                return Err(invalid("names a data center twice"));
+            }
+            match stores.iter_mut().find(|store| store.path == url.path) {
+                Some(store) => store.data_centers.push(name.into()),
+                None => stores.push(Self { data_centers: vec![name.into()], ..url }),
+            }
+        }
+        stores.sort_by(|left, right| left.path.cmp(&right.path));
+        Ok(stores)
+    }
+
+    pub(crate) fn serves(&self, data_center: &str) -> bool {
+        self.data_centers.is_empty() || self.data_centers.iter().any(|name| name == data_center)
+    }
+
     /// Parses a URL. No error quotes it, since a refused URL may hold a password.
-    pub(crate) fn parse(url: &str) -> Result<Self, Failure> {
+    fn parse(url: &str) -> Result<Self, Failure> {
         let invalid = |why: &str| Failure::usage(format!("--store {why}")).for_argument("store");
         let unknown = || invalid(&format!("must be {FORMS}"));
         if url.len() > MAX_BYTES || url.contains(char::is_control) || url.trim() != url {
@@ -54,7 +85,7 @@ impl StoreUrl {
             }
             _ => return Err(unknown()),
         };
-        Ok(Self { path, default_backend })
+        Ok(Self { path, default_backend, data_centers: Vec::new() })
     }
 }
 
@@ -88,6 +119,16 @@ mod tests {
     }
 
     #[test]
+    fn data_centers_can_share_a_store() {
+        let parse = |value| {
+            let stores = StoreUrl::parse_all(value).unwrap().into_iter();
+            Vec::from_iter(stores.map(|url| format!("{} {}", url.path, url.data_centers.join("+"))))
+        };
+        assert_eq!(parse("a=s3://y, b=s3://x,c=s3://y/"), ["s3:x b", "s3:y a+c"]);
+        assert_eq!(parse("s3://x/a=b,c=d"), ["s3:x/a=b,c=d "]);
+    }
+
+    #[test]
     fn refusals_do_not_quote_the_url() {
         for url in [
             "s3://key:hunter2@bucket",
@@ -101,11 +142,16 @@ mod tests {
             "s3://",
             "s3:///hunter2",
             "vault:",
+            "a=s3://b,b=s3://key:hunter2@bucket",
+            "a=s3,secret=hunter2:bucket",
+            "a=s3://b,a=s3://hunter2",
+            "a=s3://b,s3://hunter2",
+            "=s3://hunter2",
             "--config:hunter2",
             "s3://b/../hunter2",
             "s3://hunter2\n",
         ] {
-            let failure = StoreUrl::parse(url).unwrap_err();
+            let failure = StoreUrl::parse_all(url).unwrap_err();
             assert!(failure.code == "usage" && !failure.message.contains("hunter2"), "{url}");
         }
     }

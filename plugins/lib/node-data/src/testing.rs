@@ -126,6 +126,7 @@ fn denied<T>() -> Result<T, CallError> {
     Err(CallError::new("denied", "the test's node doesn't offer this call"))
 }
 
+/// The file `topology` gives the ring other nodes, as JSON.
 impl Host for &Machine {
     fn log(&self, _: Level, _: &str) {}
     fn progress(&self, _: &str, _: u64, _: u64) {}
@@ -137,7 +138,8 @@ impl Host for &Machine {
         4
     }
     fn topology(&self) -> Result<Topology, CallError> {
-        Ok(Topology { cluster: "test".into(), nodes: vec![self.facts()] })
+        let nodes = self.file("topology").map(|text| serde_json::from_str(&text).unwrap());
+        Ok(Topology { cluster: "test".into(), nodes: nodes.unwrap_or_else(|| vec![self.facts()]) })
     }
     fn refresh(&self, _: &str) -> Result<NodeFacts, CallError> {
         let facts = self.facts();
@@ -186,6 +188,8 @@ impl Backups for &Machine {
             has_approvals: self.file("approvals").is_some(),
             replication,
             last_drilled: self.file("last-drilled"),
+            damaged_in_drill: self.file("damaged-in-drill").map(|ms| ms.parse().unwrap()),
+            passed_in_drill: self.file("passed-in-drill"),
         })
     }
     fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError> {
