@@ -64,6 +64,7 @@ class Simulator:
     # The flags that reach its cluster.
     login: list[str]
     output: Path
+    pid: int
 
     def measure(self, name: str, words: list[object]) -> Cost:
         before = others_cpu()
@@ -90,19 +91,20 @@ class Simulator:
 
 
 @contextmanager
-def simulator(quorate: Path, layout: Layout) -> Iterator[Simulator]:
+def simulator(quorate: Path, layout: Layout, *flags: str, directory: Path | None = None) -> Iterator[Simulator]:
     with tempfile.TemporaryDirectory(prefix="quorate-bench-") as home:
         environment = {"PATH": os.environ["PATH"], "HOME": home, "USER": "bench", "LANG": "C.UTF-8"}
+        environment["TMPDIR"] = str(directory or tempfile.gettempdir())
         dcs, racks, nodes = map(str, layout)
         words = [str(quorate), "demo", "--keep-running", "--no-restart", "--cassandra-version", "5.0"]
-        words += ["--dcs", dcs, "--racks", racks, "--nodes", nodes]
+        words += ["--dcs", dcs, "--racks", racks, "--nodes", nodes, *flags]
         with subprocess.Popen(words, env=environment, stdout=subprocess.PIPE, text=True) as demo:
             try:
                 add = next((line for line in demo.stdout or [] if " cluster add " in line), None)
                 if add is None:
                     raise Missing("the simulator did not start")
                 login = shlex.split(add.partition("--replace")[2])
-                yield Simulator(quorate, environment, login, Path(home) / "output")
+                yield Simulator(quorate, environment, login, Path(home) / "output", demo.pid)
             finally:
                 demo.terminate()
                 try:
