@@ -232,7 +232,8 @@ impl ClusterHistory {
             Some(read_at) => {
                 // A restore may have created it, and the repair after that restore counts.
                 let name = format!("{}.{}", table.keyspace, table.name);
-                let restored_at = self.restores.get(&name).copied();
+                let restores = [&name, &table.keyspace].map(|name| self.restores.get(name));
+                let restored_at = restores.into_iter().flatten().max().copied();
                 [in_id, restored_at]
                     .into_iter()
                     .flatten()

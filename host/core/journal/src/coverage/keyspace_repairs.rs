@@ -1,5 +1,5 @@
 //! All repairs of one keyspace, and their summary for each table.
-use super::repair_times::{Extent, Position, RepairTimes};
+use super::repair_times::{Extent, Position, RepairTimes, TimeGrid};
 use quorate_contract::RepairedRanges;
 use quorate_ring::Partitioner;
 use serde::{Deserialize, Serialize};
@@ -94,7 +94,7 @@ impl KeyspaceRepairs {
         let (data_center, incremental) = (repair.data_center.clone(), repair.incremental);
         let scope = Scope { tables: Tables::of(repair), data_center, incremental };
         let index =
-            self.scopes.iter().position(|(known, _)| *known == scope).unwrap_or_else(|| {
+            self.scopes.iter().rposition(|(known, _)| *known == scope).unwrap_or_else(|| {
                 self.scopes.push((scope, RepairTimes::default()));
                 self.scopes.len() - 1
             });
@@ -108,45 +108,42 @@ impl KeyspaceRepairs {
         }
     }
 
-    /// Drops the scopes whose tables have all been repaired completely since, in whatever groups,
+    /// Drops the scopes whose tables and ranges have all been repaired again, in whatever groups,
     /// and returns the summary. `is_gone` tells whether a table has been dropped since a time. No
     /// summary of another table changes.
     pub(super) fn prune(&mut self, is_gone: impl Fn(&str, u64) -> bool) -> KeyspaceSummary {
-        let (summary, count) = (self.summary(), self.scopes.len());
-        self.scopes.retain(|(scope, times)| {
-            let newest = times.newest();
-            let matters = |table: &TableSummary| {
-                let center = scope.data_center.as_deref();
-                let extents = center.map_or(table.everywhere, |name| table.within(name));
-                let extent = if scope.incremental { extents.any } else { extents.full };
-                extent.complete_as_of() <= Some(newest)
-            };
-            let needs = |name: &String| !is_gone(name, newest) && matters(&summary.named[name]);
-            match &scope.tables {
-                Tables::Only(names) => names.iter().any(needs),
-                Tables::AllExcept(names) => {
-                    matters(&summary.others)
-                        || summary.named.keys().filter(|name| !names.contains(*name)).any(needs)
-                }
-            }
+        let newest = Vec::from_iter(self.scopes.iter().map(|(_, times)| times.newest()));
+        let mut needed = vec![false; newest.len()];
+        let summary = self.summary(|table, index| {
+            needed[index] = needed[index] || table.is_none_or(|name| !is_gone(name, newest[index]));
         });
-        if self.scopes.len() == count { summary } else { self.summary() }
+        let mut needed = needed.into_iter();
+        self.scopes.retain(|_| needed.next() == Some(true));
+        if self.scopes.len() == newest.len() { summary } else { self.summary(|_, _| {}) }
     }
 
-    fn summary(&self) -> KeyspaceSummary {
-        // Most tables share their scopes, and merging them takes as long as the ring is large.
-        let mut known: BTreeMap<Vec<usize>, Extent> = BTreeMap::new();
+    /// `on_use` gets each table with the index of each scope that its summary depends on.
+    fn summary(&self, mut on_use: impl FnMut(Option<&str>, usize)) -> KeyspaceSummary {
+        let grid = TimeGrid::new(&Vec::from_iter(self.scopes.iter().map(|(_, times)| times)));
+        // Many tables share their scopes, and merging them takes as long as the ring is large.
+        let mut known = BTreeMap::<Vec<usize>, _>::new();
         let mut summarize = |table: Option<&str>| {
-            let own = || self.scopes.iter().enumerate().filter(|it| it.1.0.tables.contains(table));
+            let scopes = self.scopes.iter().map(|(scope, _)| scope).enumerate();
+            let own = Vec::from_iter(scopes.filter(|(_, scope)| scope.tables.contains(table)));
             let mut extents = |data_center: Option<&str>| {
                 let [any, full] = [false, true].map(|needs_full| {
-                    let counted = own().filter(|it| it.1.0.counts(data_center, needs_full));
-                    let entry = known.entry(counted.map(|(index, _)| index).collect());
-                    *entry.or_insert_with_key(|indexes| self.merged_extent(indexes))
+                    let counted =
+                        own.iter().filter(|(_, scope)| scope.counts(data_center, needs_full));
+                    let entry = known.entry(counted.map(|(index, _)| *index).collect());
+                    let (extent, used) = entry.or_insert_with_key(|indexes| grid.merge(indexes));
+                    used.iter().for_each(|index| on_use(table, *index));
+                    *extent
                 });
                 Extents { any, full }
             };
-            let local = BTreeSet::from_iter(own().filter_map(|it| it.1.0.data_center.as_deref()));
+            let local = BTreeSet::from_iter(
+                own.iter().filter_map(|(_, scope)| scope.data_center.as_deref()),
+            );
             TableSummary {
                 everywhere: extents(None),
                 by_data_center: local
@@ -160,12 +157,5 @@ impl KeyspaceRepairs {
             others: summarize(None),
             named: names.into_iter().map(|name| (name.clone(), summarize(Some(name)))).collect(),
         }
-    }
-
-    fn merged_extent(&self, indexes: &[usize]) -> Extent {
-        let mut all = indexes.iter().map(|index| &self.scopes[*index].1);
-        let mut merged = all.next().cloned().unwrap_or_default();
-        all.for_each(|times| merged.merge(times));
-        merged.extent()
     }
 }

@@ -13,6 +13,10 @@ pub(super) const DUE_PERCENT: u64 = 80;
 /// A shorter time is mostly that of starting programs, and gives no pace.
 const MIN_PACE_MS: u64 = 60_000;
 
+/// A running job gives no pace before this part of `gc_grace_seconds`, in percent. Until then, the
+/// wait for its first window or one slow segment would decide.
+const WARM_UP_PERCENT: u64 = 10;
+
 const MAX_CYCLES: usize = 64;
 
 /// The reason to expect that a table will not be repaired within its `gc_grace_seconds`.
@@ -181,7 +185,13 @@ impl RepairCycles {
         now: u64,
     ) -> Option<SlowRepair> {
         let full_name = format!("{keyspace}.{table}");
-        let own = || self.0.iter().filter(|cycle| cycle.covers(keyspace, &full_name));
+        let all = Vec::from_iter(self.0.iter().filter(|cycle| cycle.covers(keyspace, &full_name)));
+        // A table that has a quicker job of its own does not depend on the pace of the others.
+        let recent =
+            all.iter().filter(|cycle| cycle.is_complete && cycle.began_at + grace_ms > now);
+        let quickest = recent.min_by_key(|cycle| cycle.duration_ms());
+        let chosen = quickest.map(|cycle| &cycle.chosen).filter(|names| !names.is_empty());
+        let own = || all.iter().filter(|cycle| chosen.is_none_or(|names| *names == cycle.chosen));
         let has_repaired = |cycle: &RepairCycle| repaired_at >= Some(cycle.began_at);
         let last = own().find(|cycle| cycle.is_complete);
         // Cycles take the ranges in the same order, so the deadline moves on while one runs. The
@@ -189,8 +199,11 @@ impl RepairCycles {
         let last_end =
             last.filter(|cycle| has_repaired(cycle)).and_then(|last| last.last_repair_at);
         let limit = deadline.max(last_end.map_or(0, |end| end + grace_ms));
-        if let Some(open) = own().find(|cycle| cycle.is_open && !has_repaired(cycle)) {
-            let duration_ms = open.expected_duration_ms(now)?;
+        // An open job that has repaired nothing since a complete one was abandoned.
+        let mut current = own().take_while(|cycle| !cycle.is_complete);
+        if let Some(open) = current.find(|cycle| cycle.is_open && !has_repaired(cycle)) {
+            let is_warm = now >= open.began_at + grace_ms * WARM_UP_PERCENT / 100;
+            let duration_ms = open.expected_duration_ms(now).filter(|_| is_warm)?;
             let expected_end = Some(open.began_at + duration_ms);
             let slow = SlowRepair { job: open.job.clone(), duration_ms, expected_end };
             return (expected_end > Some(limit)).then_some(slow);
@@ -249,6 +262,27 @@ mod tests {
         assert_eq!([3, 5].map(|day| warning(&paused, "shop", day)), [None, Some(12)]);
         let stopped = cycle(2, 3, &[10], Some(JobEnd::Stopped { left: 1 }));
         assert_eq!(warning(&[stopped], "shop", 3), None);
+    }
+
+    #[test]
+    fn young_or_abandoned_job_gives_no_pace() {
+        let young = RepairCycle { began_at: 5 * DAY / 2, ..cycle(2, 3, &[1], None) };
+        assert_eq!(warning(&[young], "shop", 3), None);
+        let both = [cycle(1, 2, &[1], None), cycle(3, 4, &[], Some(JobEnd::Completed))];
+        assert_eq!([warning(&both[..1], "shop", 5), warning(&both, "shop", 5)], [Some(400), None]);
+    }
+
+    #[test]
+    fn table_with_its_own_job_ignores_a_slower_one() {
+        let arguments = [("table".into(), "shop".into())].into();
+        let quick = RepairCycle { arguments, ..cycle(8, 8, &[], Some(JobEnd::Completed)) };
+        for slow in [cycle(0, 9, &[], Some(JobEnd::Completed)), cycle(1, 9, &[10], None)] {
+            let both = [quick.clone(), RepairCycle { chosen: BTreeSet::new(), ..slow }];
+            assert_eq!(
+                ["shop", "other"].map(|name| warning(&both, name, 9).is_some()),
+                [false, true]
+            );
+        }
     }
 
     #[test]

@@ -3,7 +3,10 @@ use quorate_ring::{Partitioner, Token};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
-    ops::Bound::{self, Excluded, Included, Unbounded},
+    ops::{
+        Bound::{self, Excluded, Included, Unbounded},
+        Range,
+    },
 };
 
 /// The time of a token that was never repaired.
@@ -90,13 +93,6 @@ impl RepairTimes {
         }
     }
 
-    /// Raises every token to its time in `other`.
-    pub(super) fn merge(&mut self, other: &Self) {
-        for (start, end, time) in other.intervals().filter(|(.., time)| *time != NEVER) {
-            self.raise_between(start, end, time);
-        }
-    }
-
     /// Returns the time of the last step that is within a bound.
     fn time_up_to(&self, bound: Bound<&Token>) -> u64 {
         self.steps
@@ -139,17 +135,57 @@ impl RepairTimes {
     pub(super) fn newest(&self) -> u64 {
         self.steps.values().copied().fold(self.first, u64::max)
     }
+}
 
-    pub(super) fn extent(&self) -> Extent {
-        let (mut share, mut oldest, mut has_gap) = (0.0, None::<u64>, false);
-        for (start, end, time) in self.intervals() {
-            has_gap |= time == NEVER;
-            if time != NEVER {
-                share += end.map_or(1.0, fraction) - start.map_or(0.0, fraction);
-                oldest = Some(oldest.map_or(time, |oldest| oldest.min(time)));
-            }
+/// Several step functions over one division of the ring into cells. That makes it cheap to merge
+/// another choice of them for each table.
+pub(super) struct TimeGrid {
+    /// The part of the ring that lies before each cell, and then 1.
+    fractions: Vec<f64>,
+    /// The repaired cells of each function, with their times.
+    layers: Vec<Vec<(Range<usize>, u64)>>,
+}
+
+impl TimeGrid {
+    pub(super) fn new(all: &[&RepairTimes]) -> Self {
+        let mut tokens = Vec::from_iter(all.iter().flat_map(|times| times.steps.keys()));
+        tokens.sort();
+        tokens.dedup();
+        let after = |token: &Token| tokens.partition_point(|other| *other <= token);
+        let layers = all.iter().map(|times| {
+            let repaired = times.intervals().filter(|(.., time)| *time != NEVER);
+            Vec::from_iter(repaired.map(|(start, end, time)| {
+                (start.map_or(0, after)..end.map_or(tokens.len() + 1, after), time)
+            }))
+        });
+        let inner = tokens.iter().copied().map(fraction);
+        let fractions = [0.0].into_iter().chain(inner).chain([1.0]).collect();
+        Self { fractions, layers: layers.collect() }
+    }
+
+    /// Returns the extent of the functions with these indexes, and the indexes of those that have
+    /// the newest time of some token.
+    pub(super) fn merge(&self, indexes: &[usize]) -> (Extent, Vec<usize>) {
+        let mut times = vec![NEVER; self.fractions.len() - 1];
+        for (cells, time) in indexes.iter().flat_map(|index| &self.layers[*index]) {
+            times[cells.clone()].iter_mut().for_each(|newest| *newest = (*newest).max(*time));
         }
-        let percent = if has_gap { ((share * 100.0) as u8).min(99) } else { 100 };
+        let is_newest = |index: &usize| {
+            self.layers[*index].iter().any(|(cells, time)| times[cells.clone()].contains(time))
+        };
+        (self.extent(&times), indexes.iter().copied().filter(is_newest).collect())
+    }
+
+    fn extent(&self, times: &[u64]) -> Extent {
+        let (mut share, mut start) = (0.0, 0);
+        for run in times.chunk_by(|left, right| (*left == NEVER) == (*right == NEVER)) {
+            if run[0] != NEVER {
+                share += self.fractions[start + run.len()] - self.fractions[start];
+            }
+            start += run.len();
+        }
+        let percent = if times.contains(&NEVER) { ((share * 100.0) as u8).min(99) } else { 100 };
+        let oldest = times.iter().copied().filter(|time| *time != NEVER).min();
         Extent { percent, oldest: oldest.unwrap_or(NEVER) }
     }
 }

@@ -220,11 +220,28 @@ fn restored_table_is_due_until_a_later_repair() {
 
 #[test]
 fn repair_of_a_table_that_a_restore_created_counts() {
-    let mut history = watched("dc1=3");
-    history.add_restore(&["shop.b".into()], START + 1);
-    repair_all(&mut history, START + 2);
-    history.set_schema(&topology("dc1=3"), Ok(&[table("b")]), START + DAY);
-    assert_eq!(first_status(&history, START + DAY).repaired_at, Some(START + 2));
+    for name in ["shop.b", "shop"] {
+        let mut history = watched("dc1=3");
+        history.add_restore(&[name.into()], START + 1);
+        repair_all(&mut history, START + 2);
+        history.set_schema(&topology("dc1=3"), Ok(&[table("b")]), START + DAY);
+        assert_eq!(first_status(&history, START + DAY).repaired_at, Some(START + 2));
+    }
+}
+
+#[test]
+fn groups_are_forgotten_without_a_complete_repair() {
+    let (mut history, mut repairs) = (watched("dc1=3"), KeyspaceRepairs::default());
+    for day in 1..4 {
+        let (now, mut rest) = (START + day * DAY, Vec::from(TABLES.map(String::from)));
+        for tables in [vec![rest.remove(day as usize % 3)], rest] {
+            let half = RepairedRanges { tables, ..repair(now, &[(0, i64::MAX)]) };
+            repairs.add(Partitioner::Murmur3, &half, now);
+        }
+        history.set_repairs("shop", &mut repairs);
+        assert_eq!(first_status(&history, now).percent, 50);
+        assert_eq!(json!(repairs)["scopes"].as_array().unwrap().len(), 2);
+    }
 }
 
 /// Each half of the ring groups the tables in its own way, so no group covers the ring.
