@@ -57,7 +57,7 @@ pub(crate) fn arguments() -> Vec<Argument> {
         argument("all-rings", Flag, "purge: include other rings with this cluster_name"),
         Argument {
             needs_approval: true,
-            ..argument("allow-last", Flag, "purge: remove even the last complete backup")
+            ..argument("allow-last", Flag, "purge: let a server remove the last complete backup")
         },
         Paths::argument(),
         argument("dry-run", Flag, "purge: only print what would be removed")

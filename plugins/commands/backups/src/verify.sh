@@ -24,6 +24,29 @@ check_record() {
     fi
 }
 
+# mend_copies ENDING SHA256: a pinned backup has each record more than once. A good copy replaces
+# the bad ones in the store, and is the one that is verified.
+mend_copies() (
+    cd "$scratch/part" || exit
+    good=$(find . -name "*.$1" -exec sha256sum {} + | awk -v digest="$2" '$1 == digest "" { print $2 }' | sed -n 1p)
+    [ -n "$good" ] || exit 0
+    while read -r name; do
+        if [ -f "$name.$1" ] && [ "$(sha256_of "$name.$1")" = "$2" ]; then continue; fi
+        cp "$good" "$name.$1"
+        (put_records "$PWD/$name.$1" "lists/$PART") ||
+            fail "lists/$PART/$name.$1 is missing or damaged, and cannot be replaced with its good copy"
+        echo "replaced lists/$PART/$name.$1 with its good copy" >&2
+    done <"$scratch/copies"
+    [ -f "$TAG.$1" ] || cp "$good" "$TAG.$1"
+)
+
+get_mended_part() {
+    get_directory "lists/$PART" "$scratch/part" --include "/$TAG.{json,txt}" --include "/$TAG@*.{json,txt}"
+    find "$scratch/part" -type f -printf '%f\n' | sed 's/\.[a-z]*$//' | sort -u >"$scratch/copies"
+    mend_copies txt "$LIST_SHA256"
+    mend_copies json "$MANIFEST_SHA256"
+}
+
 # Sets $lookup. A large part may have a million objects of other backups, so rclone asks for each
 # name instead of listing them. Older releases can hang if those requests fail.
 choose_lookup() {
@@ -80,7 +103,7 @@ find_bad_objects() {
 
 verify_part() {
     open_store
-    get_part "$PART" "$scratch/part"
+    get_mended_part
     check_record "$TAG.txt" "$LIST_SHA256" file-list >"$scratch/problems"
     if [ ! -s "$scratch/problems" ]; then
         check_object_list "$scratch/part/$TAG.txt"

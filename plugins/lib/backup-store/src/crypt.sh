@@ -81,6 +81,10 @@ marker_sum() { echo "$1" | cksum | cut -d ' ' -f 1; }
 # Fails unless the store is empty or has this key. Sets $marker.
 check_key() {
     read_entries
+    # In a bucket, a file and a directory can have the same name.
+    ! has_entry index/ || ! has_entry index ||
+        fail "the file $CLUSTER/index hides backups that are not encrypted: remove only that file," \
+            "with \`rclone deletefile\`, and use another --store for encrypted backups"
     ! has_entry index/ ||
         fail "this store has backups that are not encrypted: read them without --encrypt-key-from," \
             "and use another --store for encrypted ones"
@@ -98,7 +102,8 @@ check_key() {
 check_store_for_backup() {
     refuse_missing_key
     is_encrypted || return 0
-    # An encrypted name must fit in 255 bytes, also that of a damage mark while it is uploaded.
+    # A name of 143 bytes still fits in 255 when encrypted. The longest is a pin's damage mark,
+    # with the tag, 29 bytes, and a token of up to 39 digits.
     [ "$(printf %s "${TAG-}" | wc -c)" -le 64 ] ||
         fail "the tag of an encrypted backup has at most 64 characters: use a shorter --label or job id"
     # Otherwise open_encrypted has just done it.
@@ -125,7 +130,12 @@ prepare_store() {
     case $cluster_path in /*) sync "$cluster_path/index" "$cluster_path" 2>/dev/null || sync ;; esac
     read_entries
     read_marker
-    [ "$marker" = "$own_marker" ] || check_key
+    if [ "$marker" = "$own_marker" ]; then
+        has_entry index/ || return 0
+        # A plain backup has begun meanwhile, and the marker would hide it.
+        run_rclone deletefile "$cluster_path/index"
+    fi
+    check_key
 }
 
 # put_encrypted_records LOCAL_FILE_OR_DIRECTORY DIRECTORY: for a store in a directory. Each file

@@ -4,14 +4,20 @@
 # The content of a mark once all backups that share its bad objects have one too. Before, it is {}.
 spread_mark='{"spread":true}'
 
-# put_marks PART CONTENT: reads tags, and marks this part of each and of its pins.
+# put_marks PART CONTENT: reads tags, and marks this part of each and then of its pins. A pin that
+# begins too late for the listing copies the mark itself.
 put_marks() (
+    tags=$(mktemp "$scratch/tags.XXXXXX") && cat >"$tags" && mark_names "$@" <"$tags" || exit
+    run_rclone_if_found lsf --files-only --include '/*@*.started.json' "$root/index" >"$tags.pins"
+    awk -F @ 'FILENAME == ARGV[1] { marked[$0] = 1; next }
+        $1 in marked && sub(/\.started\.json$/, "")' "$tags" "$tags.pins" >"$tags.names" || exit
+    [ ! -s "$tags.names" ] || mark_names "$@" <"$tags.names"
+)
+
+# mark_names PART CONTENT: reads tags or names of pins, and writes a mark for each.
+mark_names() (
     marks=$(mktemp -d "$scratch/marks.XXXXXX") || exit
-    cat >"$marks.tags" || exit
-    run_rclone_if_found lsf --files-only --include '/*@*.started.json' "$root/index" >"$marks.pins"
-    awk -F @ 'FILENAME == ARGV[1] { marked[$0] = 1; print; next }
-        $1 in marked && sub(/\.started\.json$/, "")' "$marks.tags" "$marks.pins" >"$marks.names" || exit
-    while read -r name; do echo "$2" >"$marks/$name.damaged.$1.json" || exit; done <"$marks.names"
+    while read -r name; do echo "$2" >"$marks/$name.damaged.$1.json" || exit; done
     put_records "$marks" index
 )
 

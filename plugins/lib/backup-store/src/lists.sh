@@ -28,8 +28,8 @@ stream_lists() {
 }
 
 # parse_lists DESCRIPTION PROGRAM: runs awk on such a stream, and fails unless it has every byte.
-# The program defines entry(digest, suffix, list), and gets the lines after the stream. `cut_list`
-# names a list that is empty or ends within a line. The next list continues that line, so an entry
+# The program defines entry(digest, suffix, list), and gets the lines after the stream. `is_cut`
+# has each list that is empty or ends within a line. The next list continues that line, so an entry
 # is read from its end.
 parse_lists() {
     LISTS=$1 awk '
@@ -37,7 +37,7 @@ parse_lists() {
             while ((getline <ENVIRON["LISTS"]) > 0) {
                 list_name[++lists] = $4
                 list_end[lists] = expected += $1
-                if ($1 == 0) cut_list = $4
+                if ($1 == 0) is_cut[$4] = 1
             }
             current = 1
         }
@@ -53,11 +53,18 @@ parse_lists() {
             line_start = offset
             offset += length($0) + 1
             for (; current <= lists && offset > list_end[current]; current++)
-                if (line_start < list_end[current]) cut_list = list_name[current]
+                if (line_start < list_end[current]) is_cut[list_name[current]] = 1
             if (NF >= 4) entry(substr($(NF - 3), length($(NF - 3)) - 63), $NF, list_name[current])
             next
         }
         END { if (!is_whole) exit 1 }'"$2"
+}
+
+# fail_list NAME
+fail_list() {
+    set -- "$1" "${1%.txt}"
+    fail "lists/$PART/$1 is damaged: run \`quorate backups verify --quick --tag ${2%@*}\` and purge again," \
+        "or purge that backup with --tag"
 }
 
 # until_lists_are_read OUTPUT COMMAND...: repeats a command that lists and reads lists, because
@@ -68,9 +75,7 @@ until_lists_are_read() {
     for _ in 1 2 3; do
         if ("$@") >"$lists_output" 2>"$scratch/list-error"; then return; fi
     done
-    if only_undecryptable; then
-        fail "lists/$PART/$(sed 1q "$scratch/undecryptable") is damaged: purge that backup with --tag"
-    fi
+    if only_undecryptable; then fail_list "$(sed 1q "$scratch/undecryptable")"; fi
     fail "cannot read the lists of $PART: $(tail -n 1 "$scratch/list-error")"
 }
 

@@ -2,9 +2,10 @@
 # shellcheck disable=SC2154 # $root and $scratch are set by open_store.
 
 # Prints `BYTES NAME` for each object. Writes the names of the archived ones to $scratch/archived.
-# Takes filters of rclone.
+# Takes filters of rclone, which reads a bucket page by page only in a recursive listing.
 list_objects() {
-    TZ=UTC run_rclone_if_found lsf --files-only --format sptT --separator ';' "$@" "$root/data/$PART" >"$scratch/tiers"
+    TZ=UTC run_rclone_if_found lsf --recursive --files-only --format sptT --separator ';' \
+        "$@" "$root/data/$PART" >"$scratch/tiers"
     : >"$scratch/archived"
     : >"$scratch/maybe-archived"
     # A listing does not show what Intelligent-Tiering has archived. It takes only objects of about

@@ -1,13 +1,15 @@
 //! A purge: one node removes the backups' records, and then all nodes the unused files.
 use crate::{
     Backup, Inventory, Store,
+    drill_damage::keep_before_damage,
     index::tag_of,
     purge_choice::{KeepReasons, PurgeTarget, choose, substitutes},
 };
 use quorate_membership::text::bytes;
 use quorate_node_data::answer;
 use quorate_sdk::{
-    AfterFailure, BackupChange, Backups, Call, Failure, Files, Host, Outcome, Script, Select, Stage,
+    AfterFailure, BackupChange, Backups, Call, Failure, Files, Host, Outcome, Results, Script,
+    Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -24,7 +26,7 @@ pub struct Purge<'a> {
     pub is_dry_run: bool,
     /// Other rings with the same `cluster_name` are purged too.
     pub takes_all_rings: bool,
-    /// The last complete backup of a ring may be removed.
+    /// A server may remove the last complete backup of a ring.
     pub allows_last: bool,
 }
 
@@ -42,7 +44,7 @@ pub struct PurgeResult {
 }
 
 impl<'a> Purge<'a> {
-    /// Returns a purge of the job's ring that leaves a complete backup.
+    /// Returns a purge of the job's ring.
     pub fn new(target: PurgeTarget<'a>) -> Self {
         Self { target, is_dry_run: false, takes_all_rings: false, allows_last: false }
     }
@@ -66,7 +68,7 @@ impl<'a> Purge<'a> {
     }
 }
 
-impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
+impl<'a, H: Host + Script + Files + Backups + Results> Store<'a, H> {
     /// An empty index more likely means a fault than that no file is needed. Only the purge of a
     /// tag can leave it empty.
     fn purge_step(&self, purge: &Purge<'_>, name: &str, arguments: &[String]) -> Call<'a> {
@@ -88,6 +90,9 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
         let ring = (!purge.takes_all_rings).then(|| self.intended_ring(&inventory, advice));
         let mut reasons =
             choose(&inventory, &purge.target, ring.transpose()?, node.host().now_ms())?;
+        if purge.target.tag().is_none() {
+            keep_before_damage(node, &inventory, &mut reasons)?;
+        }
         let mut removed = inventory.backups.clone();
         removed.retain(|backup| reasons.of(backup).is_empty());
         // An earlier attempt may have removed the tag's first record.
@@ -105,7 +110,8 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
         let needed = self.needed_backups(purge, &inventory, &removed)?;
         if !purge.is_dry_run {
             inventory.report_damaged(node.host())?;
-            for tag in self.remove_records(purge, &inventory, &removed, &needed)? {
+            self.assign_nodes()?;
+            for tag in self.remove_pieces(purge, &inventory, &removed, &needed)? {
                 node.warn(&format!("{tag} is left to a job that has begun to pin it"));
                 reasons.add_pin(&tag);
             }
@@ -124,28 +130,27 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
         removed: &[Backup],
     ) -> Result<BTreeSet<String>, Failure> {
         let (host, substitutes) = (self.node().host(), substitutes(inventory, removed));
+        // Without a server, the consent to a job that cannot be undone is all that can be asked.
+        let is_guarded = !purge.allows_last && host.backup_context()?.has_approvals;
         if let Some((tag, _)) = substitutes.iter().find(|(_, others)| others.is_empty()) {
             let mut text = format!(
                 "{tag} is the last complete backup of its ring, and its removal cannot be undone"
             );
-            if !purge.allows_last {
-                text += ": make a new backup first, or add --allow-last";
-                if host.backup_context()?.has_approvals {
-                    text += ", which needs an approval";
-                }
+            if is_guarded {
+                text += ": make a new backup first, or add --allow-last, which needs an approval";
                 if !purge.is_dry_run {
                     return Err(Failure::usage(text));
                 }
             }
             self.node().warn(&text);
         }
-        let needed = substitutes.iter().filter(|_| !purge.allows_last);
+        let needed = substitutes.iter().filter(|_| is_guarded);
         Ok(needed.map(|(_, others)| others.join(" ")).collect())
     }
 
     /// Removes backups from the store and the history, unless all of a line in `needed` are gone.
     /// Returns the tags of those that a new pin has copied meanwhile.
-    fn remove_records(
+    pub(crate) fn remove_records(
         &self,
         purge: &Purge<'_>,
         inventory: &Inventory,
@@ -176,13 +181,27 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
     /// # Errors
     /// The store cannot be read or changed, or a list is damaged.
     pub fn sweep(&self, purge: &Purge<'_>) -> Result<Outcome, Failure> {
-        let context = self.node().context();
+        let (mut count, mut size) = (0, 0);
+        for (store, share) in self.shares("expire")? {
+            if self.is_single() || store.has_backups()? {
+                let deleted = store.sweep_share(purge, share)?;
+                (count, size) = (count + deleted.0, size + deleted.1);
+            }
+        }
+        Ok(Outcome::done(format!("deleted {count} files, {}", bytes(size))))
+    }
+
+    /// Sweeps a share of one store. Returns the number and the bytes of the deleted files.
+    pub(crate) fn sweep_share(
+        &self,
+        purge: &Purge<'_>,
+        share: [usize; 2],
+    ) -> Result<(u64, u64), Failure> {
         self.node().progress("deleting unused files");
-        let share = [context.target_index, context.target_count].map(|number| number.to_string());
+        let share = share.map(|number| number.to_string());
         let output = answer(self.purge_step(purge, "sweep", &share))?;
         let sums = output.lines().last().and_then(|line| line.split_once(' '));
-        let sums = sums.and_then(|(count, size)| Some((count, size.parse().ok()?)));
-        let (count, size) = sums.ok_or_else(|| Failure::new("exit", "the sweep gave no result"))?;
-        Ok(Outcome::done(format!("deleted {count} files, {}", bytes(size))))
+        let sums = sums.and_then(|(count, size)| Some((count.parse().ok()?, size.parse().ok()?)));
+        sums.ok_or_else(|| Failure::new("exit", "the sweep gave no result"))
     }
 }

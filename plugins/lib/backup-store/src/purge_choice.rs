@@ -13,7 +13,7 @@ pub enum PurgeTarget<'a> {
     Tag(&'a str),
     /// The backups that no rule keeps.
     Expired {
-        /// The rules, which apply to each label separately.
+        /// The rules. With one for days, weeks or months, they apply to each label separately.
         retention: Retention,
         /// The only label to purge; `None` for all.
         label: Option<&'a str>,
@@ -44,7 +44,7 @@ impl KeepReasons {
         self.0.get(&backup.start.tag).map_or(&[], Vec::as_slice)
     }
 
-    fn add(&mut self, tag: &str, reasons: impl IntoIterator<Item = &'static str>) {
+    pub(crate) fn add(&mut self, tag: &str, reasons: impl IntoIterator<Item = &'static str>) {
         self.0.entry(tag.into()).or_default().extend(reasons);
     }
 
@@ -84,10 +84,11 @@ pub(crate) fn choose(
         if new.is_some_and(|new| new.tag == *tag || new.started_ms < backup.start.started_ms) {
             reasons.add(tag, ["new"]);
         }
-        // A backup supersedes only those of its own ring and label, also with `--all-rings`.
+        let group = retention.is_by_label().then_some(own_label);
+        // A backup supersedes only those of its own ring, also with `--all-rings`.
         match inventory.ring_of(backup).filter(|own| ring.is_none_or(|ring| ring == *own)) {
             _ if label.is_some_and(|label| label != own_label) => reasons.add(tag, ["other label"]),
-            Some(ring) => groups.entry((ring, own_label)).or_default().push(backup),
+            Some(ring) => groups.entry((ring, group)).or_default().push(backup),
             None if backup.state() == BackupState::Unreadable => reasons.add(tag, ["unreadable"]),
             None => reasons.add(tag, [OTHER_RING]),
         }
@@ -128,8 +129,7 @@ pub(crate) fn substitutes<'a>(
     inventory: &'a Inventory,
     removed: &'a [Backup],
 ) -> Vec<(&'a str, Vec<&'a str>)> {
-    let is_complete =
-        |backup: &&Backup| backup.state() == BackupState::Complete && !backup.is_damaged;
+    let is_complete = |backup: &&Backup| inventory.may_be_complete(backup) && !backup.is_damaged;
     let complete = inventory.backups.iter().rev().filter(is_complete);
     let remaining = Vec::from_iter(complete.filter(|backup| !removed.contains(backup)));
     let with_substitutes = |backup: &'a Backup| {
@@ -138,6 +138,11 @@ pub(crate) fn substitutes<'a>(
             ring.is_some()
                 && inventory.ring_of(other) == ring
                 && other.start.has_tables_of(&backup.start)
+                && other
+                    .finish
+                    .iter()
+                    .zip(&backup.finish)
+                    .all(|(all, some)| all.coverage.includes(&some.coverage))
         });
         (backup.start.tag.as_str(), equal.map(|other| inventory.source_of(other)).collect())
     };

@@ -105,6 +105,12 @@ impl Retention {
         Ok(has_rule.then_some(Self { last: last.max(1), periods, within_ms, incomplete_ms }))
     }
 
+    /// Returns `true` if each label counts separately. The other rules are older than that, and a
+    /// script that puts the date into its labels relies on them.
+    pub(crate) fn is_by_label(&self) -> bool {
+        self.periods != [0; 3]
+    }
+
     /// Returns the rules that keep each backup. `backups` are ordered oldest first. A backup
     /// competes only with those that could replace it, so no lesser one takes its place.
     pub(crate) fn reasons(&self, backups: &[&Backup], now_ms: u64) -> Vec<Vec<&'static str>> {

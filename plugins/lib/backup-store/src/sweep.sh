@@ -34,18 +34,33 @@ unclaimed() {
         }
         $0 == "@objects" { is_listed = 1 }
         split($2, name, ".") >= 2 && length(name[1]) == 64 && !is_claimed(name[1], name[2])
-        END { printf "%s", cut_list >ENVIRON["CUT"]; exit !is_listed }'
+        END {
+            printf "" >ENVIRON["CUT"]
+            for (list_file in is_cut) print list_file >ENVIRON["CUT"]
+            exit !is_listed
+        }'
 }
 
+# is_marked LIST: succeeds if this part of the list's backup is known to be damaged.
+is_marked() { grep -qxF "${1%.txt}.damaged.$PART.json" "$scratch/index"; }
+
 # Prints the objects that no finished backup names. These lists never change, so $scratch/finished
-# describes those that need no second reading. The index must have been read before.
+# describes those that need no second reading. The index must have been read before. A marked list
+# is left out once it has twice failed to decrypt.
 unclaimed_by_finished() {
     describe_lists run_rclone_if_found >"$scratch/lists" &&
         awk 'FILENAME == ARGV[1] { present[$0] = 1; next }
             { tag = substr($4, 1, length($4) - 4) }
             (tag ".started.json") in present && (tag ".finished.json") in present' \
             "$scratch/index" "$scratch/lists" >"$scratch/finished" &&
-        unclaimed "$scratch/finished" stream_objects
+        awk 'FILENAME == ARGV[1] { failures[$0]++; next } failures[$4] < 2' \
+            "$scratch/failed-lists" "$scratch/finished" >"$scratch/readable" || return
+    if unclaimed "$scratch/readable" stream_objects; then return; fi
+    only_undecryptable || return
+    while read -r list; do
+        if is_marked "$list"; then echo "$list"; fi
+    done <"$scratch/undecryptable" >>"$scratch/failed-lists"
+    return 1
 }
 
 # unclaimed_by_others OBJECTS: prints the objects that no new, changed or unfinished list names now.
@@ -90,21 +105,25 @@ remove_old_notices() {
     delete_files "retired/$PART" "$scratch/names"
 }
 
-# An encrypted list that is cut after a block of 64 KiB decrypts, and may end with a whole line.
-check_whole_blocks() {
-    awk '$1 && $1 % 65536 == 0 { print $4 }' "$scratch/finished" | while read -r list; do
+# Fails if a finished list is cut off and nobody knows yet, since the operator may have a copy. A
+# list without a manifest is left from an upload that failed.
+check_cut_lists() {
+    # An encrypted list that is cut after a block of 64 KiB decrypts, and may end with a whole line.
+    awk '$1 && $1 % 65536 == 0 { print $4 }' "$scratch/finished" >>"$scratch/cut"
+    while read -r list; do
+        if is_marked "$list"; then continue; fi
         get_directory "lists/$PART" "$scratch/suspect" --include "/$list" --include "/${list%.txt}.json"
-        [ ! -f "$scratch/suspect/$list" ] ||
-            grep -qsF "$(sha256_of "$scratch/suspect/$list")" "$scratch/suspect/${list%.txt}.json" ||
-            printf %s "$list" >"$scratch/cut"
-    done
+        suspect=$scratch/suspect/${list%.txt}
+        [ ! -f "$suspect.txt" ] || [ ! -f "$suspect.json" ] ||
+            grep -qF "$(sha256_of "$suspect.txt")" "$suspect.json" || fail_list "$list"
+    done <"$scratch/cut"
 }
 
 sweep_part() {
     remove_lists
+    : >"$scratch/failed-lists"
     until_lists_are_read "$scratch/unclaimed" unclaimed_by_finished
-    check_whole_blocks
-    [ ! -s "$scratch/cut" ] || fail "lists/$PART/$(cat "$scratch/cut") is damaged: purge that backup with --tag"
+    check_cut_lists
     for first in $(seq 1 $batch_size "$(wc -l <"$scratch/unclaimed")"); do
         sed -n "$first,$((first + batch_size - 1))p" "$scratch/unclaimed" >"$scratch/batch"
         delete_unclaimed "$scratch/batch"

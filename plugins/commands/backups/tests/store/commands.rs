@@ -79,9 +79,7 @@ fn purge_without_an_index_deletes_nothing() {
     site.sh("mv index store/test/index");
     site.backups("purge", json!({"tag": "backup-1", "dry-run": true})).unwrap();
     assert_eq!(site.complete_tags(), ["backup-1"]);
-    let refusal = site.backups("purge", json!({"tag": "backup-1"})).unwrap_err();
-    assert!(refusal.message.ends_with("or add --allow-last"), "{refusal}");
-    site.backups("purge", json!({"tag": "backup-1", "allow-last": true})).unwrap();
+    site.backups("purge", json!({"tag": "backup-1"})).unwrap();
     assert_eq!(site.sh("find store -type f"), "");
 }
 

@@ -4,7 +4,7 @@ use quorate_backup_store::StoreOptions;
 use quorate_node_data::answer;
 use serde_json::{Value, json};
 
-const KEY: &str = "this-key-is-public-and-only-for-tests";
+pub(crate) const KEY: &str = "this-key-is-public-and-only-for-tests";
 const OTHER_KEY: &str = "another-key-that-is-only-for-the-tests";
 const PREPARE: &str = "open_store; prepare_store";
 
@@ -83,6 +83,30 @@ fn undecryptable_file_is_the_only_damage() {
     let index = "open_store; get_directory index copy; find copy -size 0; ls copy | wc -l";
     let expected = "copy/backup-golden.damaged.token_-5.json\n3\n";
     assert_eq!(step(&site, Some(KEY), index).unwrap(), expected);
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn undecryptable_list_stops_the_sweep_until_it_is_marked() {
+    let site = golden_site();
+    site.sh("truncate -s -9 $(find store -type f -size 517c)");
+    let given = json!({"action": "purge", "keep-last": 1, "encrypt-key-from": KEY});
+    let (node, args) = site.node("job", "sweep", &given);
+    let failure = command_backups::run(&node, &args).unwrap_err();
+    assert!(failure.message.contains("verify --quick --tag backup-golden"), "{failure}");
+    step(&site, Some(KEY), "open_store; echo backup-golden | mark_names token_-5 {}").unwrap();
+    command_backups::run(&node, &args).unwrap();
+    assert_eq!(site.sh("find store -type f -size 52c"), "");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn marker_gives_way_to_a_plain_backup() {
+    let site = Site::new();
+    // As in a bucket, the directory appears beside the file.
+    let race = r#"ls() { command ls "$@"; echo index/; }"#;
+    assert_refused(&site, Some(KEY), &format!("{race}; {PREPARE}"), "read them without");
+    assert_eq!(site.sh("find store"), "store\nstore/test");
 }
 
 #[test]

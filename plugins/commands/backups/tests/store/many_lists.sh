@@ -9,6 +9,7 @@ for backup in $(seq 20); do
     : >"store/test/index/b-$backup.finished.json"
     entries "$backup" $((backup + 1)) >"store/test/lists/$part/b-$backup.txt"
 done
+: >store/test/lists/$part/b-20.json
 for number in 97 98 99; do entries $number >entry-$number; done
 : >fault
 cat >bin/rclone <<'END'

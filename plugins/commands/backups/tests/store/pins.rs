@@ -1,25 +1,12 @@
 //! Pins, beside the purge of this version and of the released one.
-use crate::{released::GOLDEN, site::Site};
+use crate::{
+    released::{released_purge, released_site as site},
+    site::Site,
+};
 use serde_json::{Value, json};
-
-/// Removes the golden backup with the scripts of 1d9d2f63, as its `purge --tag` does.
-const RELEASED_PURGE: &str = "export STORE=$PWD/store CLUSTER=test BACKEND= MAY_BE_EMPTY=yes
-    echo backup-golden | sh released remove_backups; sh released sweep 0 1";
 
 fn golden() -> Value {
     json!({"tag": "backup-golden"})
-}
-
-fn site() -> Site {
-    let site = Site::new();
-    site.sh(&format!(
-        r#"cp -R '{GOLDEN}/1d9d2f63/backup-store/.' store
-        set -- plugins/lib/node-data/src/prelude.sh plugins/lib/backup-store/src/store.sh \
-            plugins/commands/backups/src/purge.sh
-        tar -xf '{GOLDEN}/1d9d2f63/plugin-source.tar.xz' "$@"
-        echo '"$@"' | cat "$@" - >released"#
-    ));
-    site
 }
 
 /// Runs a line of shell once, before the first call of rclone that matches the pattern.
@@ -36,7 +23,10 @@ fn before_rclone(site: &Site, pattern: &str, line: &str) {
 fn pinned_backup_outlives_the_released_purge() {
     let site = site();
     assert_eq!(site.backups("pin", golden()).unwrap(), "pinned backup-golden");
-    site.sh(RELEASED_PURGE);
+    site.sh("cd store/test/lists/*; truncate -s 9 *@*.txt backup-golden.json");
+    site.backups("verify", json!({"tag": "backup-golden", "quick": true})).unwrap();
+    site.sh("cd store/test/lists/*; cmp *.txt && cmp *.json");
+    site.sh(&released_purge("backup-golden"));
     assert_eq!(site.sh("find store -name 'backup-golden.*'"), "");
     assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");
     let removal = json!({"tag": "backup-golden", "allow-last": true});
@@ -44,7 +34,7 @@ fn pinned_backup_outlives_the_released_purge() {
 
     site.sh(&format!("echo onf >{}", site.object("one")));
     site.backups("verify", golden()).unwrap_err();
-    site.sh(RELEASED_PURGE);
+    site.sh(&released_purge("backup-golden"));
     assert_eq!(site.complete_tags(), [""; 0]);
 
     site.backups("unpin", golden()).unwrap();
@@ -57,11 +47,21 @@ fn pinned_backup_outlives_the_released_purge() {
 #[ignore = "needs rclone"]
 fn pin_fails_if_a_purge_overtakes_it() {
     let site = site();
-    before_rclone(&site, "*copy*/lists/token_-5", RELEASED_PURGE);
+    before_rclone(&site, "*copy*/lists/token_-5", &released_purge("backup-golden"));
     let failure = site.backups("pin", golden()).unwrap_err();
     assert!(failure.message.starts_with("a purge has removed"), "{failure}");
     assert_eq!(site.sh("ls store/test/index"), "");
     assert!(site.sh("cat reports").contains(r#""to":"removed""#));
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn pin_that_overtakes_a_damage_mark_gets_it() {
+    let site = site();
+    site.sh("rm store/test/lists/*/*.json");
+    before_rclone(&site, "*copy*/test/index", ": >store/test/index/backup-golden@1.started.json");
+    site.backups("verify", golden()).unwrap_err();
+    assert!(site.read("store/test/index/backup-golden@1.damaged.token_-5.json").is_some());
 }
 
 #[test]

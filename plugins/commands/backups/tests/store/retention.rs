@@ -34,6 +34,9 @@ fn rules_apply_to_each_label_and_spare_pins() {
     assert_eq!(site.complete_tags(), ["a-1", "a-3", "a-b-1", "a-b-2", "backup-golden"]);
     run(&site, "expire", &json!({"action": "purge", "keep-daily": 1})).unwrap();
     assert_eq!(site.complete_tags(), ["a-1", "a-3", "a-b-2", "backup-golden"]);
+    // Alone, the released rule still ignores labels.
+    run(&site, "expire", &json!({"action": "purge", "keep-last": 2})).unwrap();
+    assert_eq!(site.complete_tags(), ["a-1", "a-b-2", "backup-golden"]);
 }
 
 #[test]
