@@ -1,5 +1,6 @@
 //! `backups drill`, with a script in place of Java. `tests/cassandra` runs the real one.
 use crate::site::Site;
+use quorate_sdk::testing::BEGIN_OF_2026;
 use serde_json::json;
 
 /// Notes the files that Cassandra would see, and ends with the code in the file `status`.
@@ -8,7 +9,7 @@ const SPARE_HOST: &str = r#"
     touch lib/apache-cassandra-5.0.4.jar lib/jamm-1.jar
     printf '%s\n' '#!/bin/sh' 'case "$*" in *-javaagent*) ;; *) exit 0 ;; esac' \
         "cp sstables $PWD/seen; exit \$(cat $PWD/status)" >bin/java
-    chmod +x bin/java"#;
+    echo echo 2: eth0 inet 192.0.2.9/24 >bin/ip; chmod +x bin/java bin/ip"#;
 const ALL_FILES: &str = "find store d1 d2/ -type f -exec cksum {} + | sort";
 
 #[test]
@@ -39,10 +40,32 @@ fn drill_leaves_nothing_and_reports_only_damage() {
 
 #[test]
 #[ignore = "needs rclone"]
-fn drill_refuses_a_host_that_runs_cassandra() {
+fn drill_refuses_a_host_that_is_not_spare() {
     let site = Site::new();
-    site.sh(r#"mkdir 1; package=org.apache.cassandra.service
+    site.sh(SPARE_HOST);
+    site.sh("echo echo 3: eth1 inet 192.0.2.1/24 >>bin/ip");
+    let failure = site.backups("drill", json!({"on-host": "192.0.2.9"})).unwrap_err();
+    assert!(failure.message.starts_with("this host is the node 192.0.2.1"), "{failure}");
+
+    site.sh(r#"package=org.apache.cassandra.service
         printf '%s\0' java -cp "$PWD" $package.CassandraDaemon >1/cmdline"#);
     let failure = site.backups("drill", json!({"on-host": "192.0.2.9"})).unwrap_err();
     assert!(failure.message.starts_with("Cassandra runs on this host"), "{failure}");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn purge_keeps_earlier_backups_until_a_later_one_passes() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    site.sh(r#"cd store/test/index; for job in 2 3 4; do for kind in started finished; do
+        sed "s/backup-1/backup-$job/; s/600001,/60000$job,/" backup-1.$kind.json \
+            >backup-$job.$kind.json; done; done"#);
+    site.sh(&format!("printf {} >damaged-in-drill", BEGIN_OF_2026 + 2));
+    let purge = || site.backups("purge", json!({"keep-last": 1, "dry-run": true})).unwrap();
+    assert_eq!(purge(), "would remove 1 of 4 backups");
+    for (passed, count) in [("backup-1", 1), ("backup-2", 3), ("backup-4", 3)] {
+        site.sh(&format!("printf {passed} >passed-in-drill"));
+        assert_eq!(purge(), format!("would remove {count} of 4 backups"), "{passed}");
+    }
 }

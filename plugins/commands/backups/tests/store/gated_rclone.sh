@@ -3,7 +3,8 @@
 # number is its bandwidth limit.
 set -u
 real() { PATH=${PATH#*:} rclone "$@"; }
-[ "$BANDWIDTH" != off ] || { real "$@"; exit; }
+# Only the calls of try_rclone reach the store.
+case ${BANDWIDTH-off},$1 in off,* | *,[!-]*) real "$@"; exit ;; esac
 echo "$*" >"$HOME/events"
 read -r answer <"$HOME/answer-$BANDWIDTH"
 case $answer,$3 in

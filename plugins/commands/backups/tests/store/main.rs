@@ -3,16 +3,21 @@
 #![allow(clippy::unwrap_used)]
 
 mod commands;
+mod data_centers;
 mod downloads;
 mod drills;
 mod encrypted;
 mod interleaving;
 mod last_good;
 mod pins;
+mod race;
 mod released;
 mod remains;
 mod restores;
 mod retention;
+mod roll_backs;
+mod sequences;
 mod site;
+mod stored_files;
 mod sweep;
 mod unusable_files;

@@ -33,6 +33,9 @@ impl Site {
         if given.get("store").is_none() {
             given["store"] = json!(format!("file://{}/store", self.machine.root));
         }
+        if let Some(key) = self.read("key") {
+            given["encrypt-key-from"] = json!(key);
+        }
         serde_json::from_value(given).unwrap()
     }
 

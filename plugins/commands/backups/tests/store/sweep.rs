@@ -49,6 +49,11 @@ fn failed_or_short_read_deletes_nothing() {
     site.sh(&format!(": >fault; truncate -s -9 {LISTS}/b-20.txt"));
     let (error, left) = sweep(&site);
     assert!(error.unwrap().contains("b-20.txt is damaged") && left == 23);
+    // One list is known to be damaged, and the other has no manifest.
+    site.sh(&format!(
+        ": >store/test/index/b-20.damaged.token_-5.json; truncate -s -9 {LISTS}/b-5.txt"
+    ));
+    assert_eq!(sweep(&site), (None, 20));
 }
 
 #[test]
@@ -62,4 +67,21 @@ fn users_of_an_object_are_found_in_one_stream() {
     let users = quorate_node_data::answer(call.env("TAG", "b-0").env("PART", "token_-5"));
     assert_eq!(users.unwrap(), "b-0\nb-10\nb-9\n");
     assert_eq!(site.sh("cat reads"), "--bwlimit off 20");
+}
+
+/// An encrypted list can be cut in this way without an error.
+#[test]
+#[ignore = "needs rclone"]
+fn list_of_whole_blocks_must_match_its_manifest() {
+    let site = site();
+    // 512 lines of 128 bytes fill a block.
+    site.sh(&format!(
+        r"yes $(printf '%064d 0 shop/carts/nb-%029d %016d' 21 1 7) | head -n 512 >{LISTS}/b-20.txt
+        cat {LISTS}/b-20.txt entry-98 | sha256sum >{LISTS}/b-20.json"
+    ));
+    assert_eq!(site.sh(&format!("wc -c <{LISTS}/b-20.txt")), "65536");
+    let (error, left) = sweep(&site);
+    assert!(error.unwrap().contains("b-20.txt is damaged") && left == 23);
+    site.sh(&format!("sha256sum <{LISTS}/b-20.txt >{LISTS}/b-20.json"));
+    assert_eq!(sweep(&site), (None, 21));
 }
