@@ -244,7 +244,8 @@ confirm_load() {
 # Prints the number of SSTables in the live directories of the table ONLY.
 count_data_files() {
     live=$(awk '$1 == ENVIRON["ONLY"] { print $2 }' "$work/live")
-    for data; do [ ! -d "$data/$live" ] || ls "$data/$live"; done | awk '/-Data\.db$/ { count++ } END { print count + 0 }'
+    for data; do [ ! -d "$data/$live" ] || ls "$data/$live"; done |
+        awk '/-Data\.db$/ { count++ } END { print count + 0 }'
 }
 
 clean_up() { remove_aside "$1" "$RESTORE"; }

@@ -31,7 +31,11 @@ label_snapshot() {
 # The marks outlive the attempts of a stage, and also stop an older copy of the job.
 truncation_state() {
     [ -f "$work/sealed" ] || fail "the download in $work is gone: start a new job"
-    if [ -f "$work/truncated" ]; then echo ended; elif [ -f "$work/truncating" ]; then echo "begun $(cat "$work/truncating")"; fi
+    if [ -f "$work/truncated" ]; then
+        echo ended
+    elif [ -f "$work/truncating" ]; then
+        echo "begun $(cat "$work/truncating")"
+    fi
 }
 
 put_mark() {
