@@ -45,6 +45,13 @@ pub struct BackupContext {
     /// The `node` of the last drill that passed, so that the next can take another.
     #[serde(skip_serializing_if = "is_default")]
     pub last_drilled: Option<String>,
+    /// The `created-ms` of the newest damaged backup, as reported by the last drill that found
+    /// damage. The store may not know of it, so a purge should keep the backups up to that one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub damaged_in_drill: Option<u64>,
+    /// The `tag` of the last drill that passed, unless a drill has found damage since.
+    #[serde(skip_serializing_if = "is_default")]
+    pub passed_in_drill: Option<String>,
     /// The `replication` map of each keyspace that is not local to a node, as in CQL.
     #[serde(skip_serializing_if = "is_default")]
     pub replication:

@@ -12,6 +12,11 @@ type BackupContext struct {
 	HasApprovals bool `json:"has-approvals"`
 	// The node of the last drill that passed.
 	LastDrilled string `json:"last-drilled,omitempty"`
+	// DamagedInDrill is the created-ms of the newest backup that the last drill with damage has
+	// reported, or 0.
+	DamagedInDrill uint64 `json:"damaged-in-drill,omitempty"`
+	// PassedInDrill is the tag of the last drill that passed, unless one has found damage since.
+	PassedInDrill string `json:"passed-in-drill,omitempty"`
 	// The replication map of each keyspace, as in CQL.
 	Replication map[string]map[string]string `json:"replication"`
 }

@@ -8,7 +8,15 @@ export const backupsOf = (host) => ({
     const context = JSON.parse(host.backupContext());
     const { ring = {}, 'has-approvals': hasApprovals = false, replication = {} } = context;
     const lastDrilled = context['last-drilled'];
-    return { ring, hasApprovals, replication, ...(lastDrilled && { lastDrilled }) };
+    const { 'damaged-in-drill': damagedInDrill, 'passed-in-drill': passedInDrill } = context;
+    return {
+      ring,
+      hasApprovals,
+      replication,
+      ...(lastDrilled && { lastDrilled }),
+      ...(damagedInDrill && { damagedInDrill }),
+      ...(passedInDrill && { passedInDrill }),
+    };
   },
   groupRings: (rings) => JSON.parse(host.groupRings(JSON.stringify(rings))),
   jobState: (job) => JSON.parse(host.jobState(words([job])[0])),

@@ -1,6 +1,6 @@
 //! The calls of `backups`: journals reports, and answers questions about rings and other jobs.
 use super::{call_error, call_log::CallLog, node_access::NodeAccess, to_json};
-use quorate_contract::{BackupContext, BackupReport};
+use quorate_contract::BackupReport;
 use quorate_journal::{
     BackupCall, CallAnswer, CallRequest, JobCall, Record,
     coverage::{backup_context, group_rings},
@@ -39,10 +39,8 @@ impl BackupCalls {
             BackupCall::Context => {
                 let history = history?;
                 let known = history.history(topology.identity()).await?;
-                to_json(BackupContext {
-                    last_drilled: known.and_then(|known| known.drills.last_passed?.node),
-                    ..backup_context(&topology, history.has_approvals())
-                })
+                let drills = known.map(|known| known.drills).unwrap_or_default();
+                to_json(drills.added_to(backup_context(&topology, history.has_approvals())))
             }
             BackupCall::GroupRings(records) => {
                 let known = history?.history(topology.identity()).await?;

@@ -37,6 +37,8 @@ note_snapshot() {
 # Starts disk_guard.sh, unless it runs. It gets none of the job's variables, which may be secret.
 guard_disks() (
     cd /
+    # An inherited pipe or lock would keep the action from ending.
+    exec 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
     lock=$(command -v flock) || :
     apart=$(command -v setsid) || :
     env -i PATH="$PATH" LC_ALL=C TAG="$TAG" ${apart:+"$apart"} ${lock:+"$lock" -n "$work/."} \

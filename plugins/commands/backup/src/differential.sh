@@ -177,8 +177,10 @@ mend_objects() (
         substr($0, 1, 64) in source { print $0, source[substr($0, 1, 64)] }' \
         "$scratch/new" "$scratch/damaged" >"$scratch/mendable"
     [ -s "$scratch/mendable" ] || exit 0
+    # An object may be mended and verified already, and a kill must not leave half of it.
+    export RCLONE_COPY_LINKS=true RCLONE_BWLIMIT="$BANDWIDTH"
     link_sources "$scratch/to-mend" <"$scratch/mendable" &&
-        gently put_directory "$scratch/to-mend" "data/$PART" --copy-links --ignore-times --bwlimit "$BANDWIDTH" &&
+        gently put_records "$scratch/to-mend" "data/$PART" &&
         echo mended
 )
 

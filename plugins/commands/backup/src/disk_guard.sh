@@ -32,9 +32,11 @@ while IFS= read -r first <"$work/snapshot" && [ -e "$first" ]; do
         while IFS= read -r file; do
             printf '%s\0' "${file%/snapshots/"$TAG"/*}/snapshots/$TAG"
         done <"$work/snapshot" | uniq -z | xargs -0r rm -rf --
-        [ -s "$work/given-up" ] || echo "$why" >"$work/given-up"
-        [ ! -f "$work/places" ] ||
+        # Without that file, an upload of the remaining links would count as complete.
+        if [ -f "$work/given-up" ] && [ -f "$work/places" ]; then
             while IFS= read -r place; do rm -rf "$place/.quorate-$TAG/backups/data"; done <"$work/places"
+        fi
+        [ -s "$work/given-up" ] || echo "$why" >"$work/given-up"
         exit
     fi
     sleep 15 || exit

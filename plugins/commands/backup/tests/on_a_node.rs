@@ -289,6 +289,7 @@ fn corrupt_sstable_fails_the_run_after_the_upload() {
     for setup in [":", "echo 'exit 127' >bin/python3; chmod +x bin/python3"] {
         let machine = Machine::default();
         machine.sh(setup);
+        machine.sh(": >d2/shop/carts-01/.by_user/nb-1-big-Digest.crc32");
         machine.sh("printf 4162300063 >d1/shop/carts-01/nb-1-big-Digest.crc32
             cd d2/shop/carts-01; printf 2518091892 >nb-2-big-Digest.crc32; echo twp >nb-2-big-Data.db");
         stage(&machine, "snapshot").unwrap();

@@ -4,13 +4,14 @@ use quorate_backup_store::{
 };
 use quorate_lifecycle::{Line, Paths, Release};
 use quorate_membership::text::bytes;
-use quorate_node_data::{Transfer, answer};
+use quorate_node_data::{Transfer, answer, step};
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
     ArgumentRole, BackupReport, Backups, Call, Failure, Files, Host, Node, Outcome, PlanContext,
     Script, Select, Stage, argument,
 };
+use std::net::IpAddr;
 
 const SCRIPT: &str = include_str!("drill.sh");
 
@@ -54,9 +55,10 @@ pub(crate) fn run<H: Host + Script + Files + Backups>(
     let store = store.read_only();
     let node = store.node();
     let paths = find_unused_installation(node, args)?;
+    refuse_member(node)?;
     let directories = paths.directory_settings(node)?.data()?;
     let backup = choose_backup(&store, args.text("tag")?, args.text("label")?)?;
-    check_documents(&store, &backup)?;
+    store.pieces(&backup)?.iter().try_for_each(|(store, piece)| check_documents(store, piece))?;
     let last_drilled = node.host().backup_context()?.last_drilled;
     let part = choose_part(store.parts(&backup)?, args.text("from")?, last_drilled.as_deref())?;
     let (tag, address) = (&backup.start.tag, &part.address);
@@ -92,6 +94,19 @@ fn find_unused_installation(
         Some("yes") => "Cassandra runs on this host, but a drill needs a spare one",
         _ => "this account cannot see whether Cassandra runs on this host: use --sudo",
     };
+    Err(Failure::new("refused", why))
+}
+
+/// A node may have further addresses, be stopped, or run with another configuration.
+fn refuse_member(node: &Node<impl Host + Script>) -> Result<(), Failure> {
+    let output = answer(step(node, SCRIPT, "print_addresses", &[]))?;
+    let own = Vec::from_iter(output.split_whitespace().flat_map(str::parse::<IpAddr>));
+    let member = node.host().topology()?.nodes.into_iter().find(|other| {
+        !node.context().new_hosts.contains(&other.key)
+            && other.address.parse().is_ok_and(|address| own.contains(&address))
+    });
+    let Some(member) = member else { return Ok(()) };
+    let why = format!("this host is the node {}, but a drill needs a spare one", member.address);
     Err(Failure::new("refused", why))
 }
 

@@ -21,6 +21,15 @@ check_documents() {
     for document; do (read_document "$document"); done
 }
 
+# Prints the addresses of the host, except those that only it can reach.
+print_addresses() {
+    if addresses=$(PATH=$PATH:/usr/sbin:/sbin ip -o addr show scope global 2>/dev/null); then
+        printf '%s\n' "$addresses" | awk '{ sub(/\/.*/, "", $4); print $4 }'
+    else
+        hostname -I || fail "cannot list the addresses of this host: install iproute2"
+    fi
+}
+
 # Prints the nearest directory that exists for each data directory. A new one would belong to the
 # wrong account.
 find_places() {

@@ -15,8 +15,8 @@ pub fn backup_context(topology: &Topology, has_approvals: bool) -> BackupContext
     BackupContext {
         ring: ring_record(topology),
         has_approvals,
-        last_drilled: None,
         replication: replication.collect(),
+        ..BackupContext::default()
     }
 }
 

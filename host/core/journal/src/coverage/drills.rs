@@ -1,6 +1,6 @@
 //! The results of a cluster's restore drills.
 use crate::{JobView, JournalEntry, Record};
-use quorate_contract::{BackupReport, CommandRole};
+use quorate_contract::{BackupChange, BackupContext, BackupReport, CommandRole};
 use quorate_schedule::{JobEnd, JobId, NodePhase, Transition};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -24,6 +24,9 @@ pub struct Drill {
     pub tag: Option<String>,
     /// The address of the node whose part it restored.
     pub node: Option<String>,
+    /// The newest backup that it has reported as damaged, by the time of that backup's job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damaged_backup: Option<u64>,
 }
 
 impl Drill {
@@ -41,6 +44,9 @@ pub struct Drills {
     pub last: Option<Drill>,
     /// The newest drill that has passed.
     pub last_passed: Option<Drill>,
+    /// The newest drill that has found damage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_damaged: Option<Drill>,
 }
 
 impl Drills {
@@ -52,6 +58,20 @@ impl Drills {
     pub fn add(&mut self, drill: &Drill) {
         self.last = self.last.take().max(Some(drill.clone()));
         self.last_passed = self.last_passed.take().max(drill.has_passed.then(|| drill.clone()));
+        let damaged = drill.damaged_backup.map(|_| drill.clone());
+        self.last_damaged = self.last_damaged.take().max(damaged);
+    }
+
+    /// Returns the answer of `backups.context` with the facts about these drills.
+    pub fn added_to(self, context: BackupContext) -> BackupContext {
+        let is_later = self.last_passed > self.last_damaged;
+        let (tag, node) = self.last_passed.map(|drill| (drill.tag, drill.node)).unwrap_or_default();
+        BackupContext {
+            last_drilled: node,
+            damaged_in_drill: self.last_damaged.and_then(|drill| drill.damaged_backup),
+            passed_in_drill: tag.filter(|_| is_later),
+            ..context
+        }
     }
 
     /// Returns when the newest drill failed; `None` if it passed, or there is none.
@@ -66,6 +86,7 @@ impl Drills {
 pub struct DrillReader {
     /// The time, the tag and the node of the last report.
     reported: Option<(u64, String, String)>,
+    damaged_backup: Option<u64>,
     /// `None` if the job is no drill, or has no result yet.
     pub result: Option<Drill>,
 }
@@ -73,10 +94,15 @@ pub struct DrillReader {
 impl DrillReader {
     /// Adds a record that `view` already has.
     pub(super) fn apply(&mut self, view: &JobView, entry: &JournalEntry) {
-        if let Record::BackupReported { report, .. } = &entry.record
-            && let BackupReport::Drill { tag, node } = &**report
-        {
-            self.reported = Some((entry.at, printable(tag), printable(node)));
+        if let Record::BackupReported { report, .. } = &entry.record {
+            if let BackupReport::Drill { tag, node } = &**report {
+                self.reported = Some((entry.at, printable(tag), printable(node)));
+            }
+            if let BackupReport::Changed { backups, ring: None, to: BackupChange::Damaged } =
+                &**report
+            {
+                self.damaged_backup = backups.iter().copied().max();
+            }
         }
         let Record::Step(Transition::Finished { end }) = &entry.record else { return };
         let command = &view.definition.command;
@@ -96,7 +122,9 @@ impl DrillReader {
         let (tag, node) = reported.map(|(_, tag, node)| (tag.clone(), node.clone())).unzip();
         let began_at = reported.map_or(view.created_at, |(at, ..)| *at);
         let job = view.definition.job.clone();
-        self.result = Some(Drill { ended_at: entry.at, began_at, job, has_passed, tag, node });
+        let (ended_at, damaged_backup) = (entry.at, self.damaged_backup.filter(|_| !has_passed));
+        self.result =
+            Some(Drill { ended_at, began_at, job, has_passed, tag, node, damaged_backup });
     }
 }
 

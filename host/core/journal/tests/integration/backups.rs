@@ -1,8 +1,8 @@
 //! The rings of stored backups, and a history's last backup after purges and checks.
-use quorate_contract::{BackupChange, RingRecord};
+use quorate_contract::{BackupChange, BackupContext, RingRecord};
 use quorate_fixtures::ClusterFixture;
 use quorate_journal::coverage::{
-    ChangedBackups, ClusterHistory, CompleteBackup, group_rings, ring_record,
+    ChangedBackups, ClusterHistory, CompleteBackup, Drill, group_rings, ring_record,
 };
 use quorate_ring::{HostId, Topology};
 use quorate_schedule::JobId;
@@ -49,6 +49,25 @@ fn counter_host_ids_need_a_token_of_their_node() {
     ];
     assert_ne!(records[0], ring_record(&own));
     assert_eq!(group_rings(&own, None, &records), [0, 2, 3]);
+}
+
+#[test]
+fn damage_of_a_drill_outlasts_checks_and_other_failures() {
+    let mut history = ClusterHistory::default();
+    let mut add = |ended_at: u64, has_passed, damaged_backup| {
+        let (job, tag) = (JobId("job".into()), Some(format!("tag-{ended_at}")));
+        let drill =
+            Drill { ended_at, began_at: 0, job, has_passed, tag, node: None, damaged_backup };
+        history.drills.add(&drill);
+        let to = BackupChange::Intact;
+        history.change_backups(&ChangedBackups { backups: vec![7], ring: None, to, at: 99 });
+        let context = history.drills.clone().added_to(BackupContext::default());
+        (context.damaged_in_drill, context.passed_in_drill)
+    };
+    assert_eq!(add(20, false, Some(7)), (Some(7), None));
+    assert_eq!(add(10, true, None), (Some(7), None));
+    assert_eq!(add(30, false, None), (Some(7), None));
+    assert_eq!(add(40, true, None), (Some(7), Some("tag-40".into())));
 }
 
 #[test]

@@ -27,15 +27,15 @@ check_sstable() {
     crc=$(tee "$work/pipe" <"$1" | crc32_in_hex "$bytes")
     wait $!
     [ -n "$crc" ] || fail "cannot compute a CRC-32: install python3 on this node"
-    result=differs
-    [ "$((0x$crc))" != "$(cat "${1%Data.db}Digest.crc32")" ] || result=ok
+    recorded_crc=$(tr -d '\0 \r' <"${1%Data.db}Digest.crc32")
+    case $recorded_crc in '' | "$((0x$crc))") result=ok ;; *) result=differs ;; esac
     echo "$(cut -c -64 "$work/sha256") $result"
     echo "$bytes" >>"$work/checked-bytes"
 }
 
-# crc32_in_hex BYTES: gzip starts faster, and rclone reads faster.
+# crc32_in_hex BYTES: gzip starts faster, and rclone reads faster. An old one reads no pipe.
 crc32_in_hex() {
-    if [ "$1" -ge 4194304 ] && command -v rclone >/dev/null; then
+    if [ "$1" -ge 4194304 ] && echo | rclone hashsum crc32 --config '' >/dev/null 2>&1; then
         rclone hashsum crc32 --config '' | cut -c -8
     else
         gzip -1 | tail -c 8 | od -An -tx1 | awk '{ print $4 $3 $2 $1 }'

@@ -41,7 +41,7 @@ def has_good_chunks(data: bytes) -> bool:
         start = number(info, ">Q")
         for index in range(1, count + 1):
             end = number(info, ">Q") if index < count else os.path.getsize(data)
-            if not 4 < end - start < 1 << 28:
+            if not 4 <= end - start < 1 << 28:
                 return False
             if zlib.crc32(file.read(end - start - 4)) != number(file, ">I"):
                 return False
@@ -61,10 +61,13 @@ def check(data: bytes) -> str:
                     print(unreported, file=meter)
                     unreported = 0
         with open_component(data, b"Digest.crc32") as digest:
-            is_good = digest.read(64).strip() == str(crc).encode()
+            expected = digest.read(64).strip(b"\0 \r\n")
         try:
-            is_good = is_good or has_good_chunks(data)
-        except (FileNotFoundError, struct.error):
+            is_good = expected == str(crc).encode() or has_good_chunks(data)
+        except FileNotFoundError:
+            # A power failure can leave an empty digest, which says as little as a missing one.
+            is_good = not expected
+        except struct.error:
             is_good = False
     except OSError as error:
         if error.errno != errno.EIO:
