@@ -49,7 +49,10 @@ fn unmet_need(
     let holders = manifest.arguments.iter().filter(|other| other.roles.contains(&role));
     let needs_secret = [AdminPassword, StoreKey].contains(&role);
     let may_reveal = manifest.permissions.contains(&Permission::RemoteSecrets);
+    // Consent and a job's scope are decided once, when the job is created.
+    let is_fixed = OF_FLAGS.contains(&role) || [OnlyReads, NarrowsScope, Keyspaces].contains(&role);
     let needs = [
+        (is_fixed && argument.tunable, "not be `tunable`"),
         (!SHARED.contains(&role) && holders.count() > 1, "be the only one with that role"),
         (OF_FLAGS.contains(&role) && !is_flag, "be a flag"),
         (role == OnlyReads && !is_switch, "be a flag, or have the default yes or no"),
@@ -141,6 +144,7 @@ mod tests {
         for (argument, why) in [
             (json!({"roles": ["store"]}), "the only one"),
             (json!({"roles": ["no-auth"]}), "be a flag"),
+            (json!({"roles": ["only-reads"], "kind": "flag", "tunable": true}), "not be `tunable`"),
             (json!({"roles": ["maintenance-time"]}), "be a duration"),
             (json!({"roles": ["identifier"], "kind": "file"}), "be a text"),
             (json!({"roles": ["service"]}), "be a `program`"),
