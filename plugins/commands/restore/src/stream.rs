@@ -72,8 +72,14 @@ where
             return schema::create_missing(self.store, &backup, &self.options.transfer);
         }
         let (node, mut parts, mut damage) = (self.store.node(), Vec::new(), BTreeMap::new());
+        let accepts_incomplete = Acceptance::read(node)?.accepts_incomplete();
         for part in self.store.share_of(self.parts(&backup)?) {
-            let mut known = self.store.known_damage(&backup, &part)?.within(&self.names());
+            // A store that the nodes can only read gets no mark for a part with bad records.
+            let known = match accepts_incomplete {
+                true => self.store.inspect_part(&backup.start.tag, &part)?,
+                false => self.store.known_damage(&backup, &part)?,
+            };
+            let mut known = known.within(&self.names());
             known.tables.retain(|name| self.may_load(name));
             self.accept(&part, &known)?;
             parts.extend((!known.is_total).then(|| part.clone()));
@@ -160,6 +166,7 @@ where
             .env("NO_PROGRESS", "yes")
             .env("CASSANDRA_BIN", bin)
             .env("YAML", &self.paths.yaml)
+            .env("SYSTEM_LOG", self.paths.log.as_deref().unwrap_or_default())
             .env("ADDRESS", self.settings.client_address()?.unwrap_or(&own_address)))
     }
 
@@ -350,6 +357,12 @@ where
             })?;
             let state = self.store.document(step("finish_batch")?)?;
             if !state.starts_with("more\n") {
+                if loader.name() == "jmx" && state.lines().any(|line| line == "unconfirmed") {
+                    self.store.node().warn(
+                        "cannot confirm that Cassandra streamed every SSTable, because system.log \
+                         is unreadable or was rotated: search its logs for \"Skipping file\"",
+                    );
+                }
                 return Ok(Damage::parse(&state));
             }
         }
@@ -366,6 +379,19 @@ fn addresses(parts: &[Part]) -> String {
 #[cfg(test)]
 mod tests {
     use quorate_node_data::testing::Machine;
+
+    #[test]
+    fn batch_is_not_loaded_if_cassandra_skipped_a_file() {
+        let steps = r#"work=. PART=p SYSTEM_LOG=log
+            exec 3>&1; fail() { echo failed >&3; exit; }; hand_over() { echo loaded $(cat "$1"); }
+            skip() { echo "INFO $1 - Skipping file nb-1-big-Data.db, error opening it" >>log; }
+            try() { rm -f p.*; touch p.batch p.txt p.report; mark_log; eval "$1"; (finish_batch); }
+            try :; skip old; try :; try 'skip new'; ls p.batch
+            try 'rm log; skip rotated'; try 'echo rotated >log'"#;
+        let output = Machine::default().sh(&[include_str!("stream.sh"), steps].concat());
+        let expected = "loaded unconfirmed\nloaded\nfailed\np.batch\nfailed\nloaded unconfirmed";
+        assert_eq!(output, expected);
+    }
 
     #[test]
     fn download_is_reported_only_on_progress() {

@@ -101,6 +101,31 @@ choose_batch() {
     mv "$work/$PART.new" "$work/$PART.batch"
 }
 
+# log_start BYTES: a checksum that changes when SYSTEM_LOG, which had this size, is rotated.
+log_start() { head -c $(($1 < 4096 ? $1 : 4096)) "$SYSTEM_LOG" | cksum; }
+
+mark_log() {
+    : >"$work/log-mark"
+    [ -f "$SYSTEM_LOG" ] && [ -r "$SYSTEM_LOG" ] || return 0
+    size=$(wc -c <"$SYSTEM_LOG")
+    echo "$size $(log_start "$size")" >"$work/log-mark"
+}
+
+# Cassandra's own loader skips an SSTable that it cannot open, and says so only in its log. Prints
+# `unconfirmed` if some of the log since mark_log cannot be read.
+check_log() {
+    if ! read -r size start <"$work/log-mark" || [ ! -r "$SYSTEM_LOG" ]; then
+        echo unconfirmed
+        return
+    fi
+    if [ "$(log_start "$size")" != "$start" ]; then
+        echo unconfirmed
+        size=0
+    fi
+    skipped=$(tail -c +$((size + 1)) "$SYSTEM_LOG" | sed -n 's/.*\(Skipping file [^ ]*-Data\.db\)/\1/p' | sed -n 1p)
+    [ -z "$skipped" ] || fail "Cassandra did not stream all SSTables (see $SYSTEM_LOG): $(printf %.300s "$skipped")"
+}
+
 # Downloads the next batch, or the one that an earlier attempt has not finished.
 download_batch() {
     open_store
@@ -118,6 +143,7 @@ download_batch() {
         awk '!seen[$1, $2]++' "$scratch/left-out"
         tables_of "$scratch/kept" | BASE=$work/$PART/ awk '{ print "load", ENVIRON["BASE"] $0 }'
     } >"$work/$PART.report"
+    mark_log
 }
 
 # Hands over what the batch lacks, and a line `load DIRECTORY` for each of its tables with rows.
@@ -142,6 +168,7 @@ stream_directories() {
 # Notes the batch as loaded. Hands over what all batches have lost, and `more` if tables remain.
 finish_batch() {
     if [ -f "$work/$PART.batch" ]; then
+        check_log >>"$work/$PART.lost"
         sed -n '/^lost /p' "$work/$PART.report" >>"$work/$PART.lost"
         sed "s/^/$PART /" "$work/$PART.batch" >>"$work/streamed"
         rm "$work/$PART.batch"

@@ -85,10 +85,13 @@ download_node() {
     rm -rf "$work/source.json" "$work/schema"
     cat >"$work/source.new"
     download_part "$work/part"
-    if ! has_same_volumes "$@"; then
+    # An earlier attempt may have taken the part for lost, and chosen none of its files.
+    choice="$PART $LEFT_OUT"
+    if ! has_same_volumes "$@" || ! grep -qsxF "$choice" "$work/choice"; then
         rm -f "$work/shares"
         [ ! -f "$work/volumes" ] || each_place remove_download "$@"
         all_volumes "$@" >"$work/volumes"
+        printf '%s\n' "$choice" >"$work/choice"
     fi
     [ -f "$work/shares" ] ||
         awk '$3 !~ /\/(schema\.cql|manifest\.json)$/ && $3 !~ ENVIRON["LEFT_OUT"]' "$work/part/objects.txt" |

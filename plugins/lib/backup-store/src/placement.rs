@@ -1,6 +1,6 @@
 //! Reads the tokens and the replication of a backup, and judges its damage with them.
 use crate::{
-    Backup, Damage, Store,
+    Backup, Damage, Part, Store,
     judge::{Loss, Placement, ReplicationMap},
     remains::is_among,
 };
@@ -57,7 +57,20 @@ impl<H: Host + Script + Files> Store<'_, H> {
         self.with_schema(backup, &self.ask_placement(&backup.start.tag, "read_replication", &[])?)
     }
 
-    /// An older backup has only its CQL schema, which lacks Cassandra's own keyspaces.
+    /// Returns the keyspaces in the first whole list of these parts.
+    fn stored_keyspaces(&self, tag: &str, parts: &[Part]) -> Result<Vec<String>, Failure> {
+        for part in parts {
+            let call = self.part_step(PLACEMENT_SCRIPT, "read_keyspaces", &[], tag, part);
+            let names = Vec::from_iter(self.document(call)?.lines().map(String::from));
+            if !names.is_empty() {
+                return Ok(names);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// The CQL schema lacks Cassandra's own keyspaces. For the others it wins, because `recorded`
+    /// may date from the creation of the job, or be inferred.
     fn with_schema(
         &self,
         backup: &Backup,
@@ -67,8 +80,10 @@ impl<H: Host + Script + Files> Store<'_, H> {
             serde_json::from_str(recorded).unwrap_or_default();
         for object in self.schema(backup)?.into_iter().flatten() {
             if object.kind == "keyspace" {
-                let map = parse_replication(&object.statements).unwrap_or_default();
-                replication.entry(object.keyspace).or_insert(map);
+                let known = replication.entry(object.keyspace).or_default();
+                if let Some(map) = parse_replication(&object.statements) {
+                    *known = map;
+                }
             }
         }
         Ok(replication)
@@ -95,14 +110,21 @@ impl<H: Host + Script + Files> Store<'_, H> {
         damage: &BTreeMap<String, Damage>,
         names: &[String],
     ) -> Result<Vec<Loss>, Failure> {
-        let (parts, mut damage) = (self.parts(backup)?, damage.clone());
+        let (mut parts, mut damage) = (self.parts(backup)?, damage.clone());
         if parts.len() >= backup.start.members as usize && damage.values().all(Damage::is_empty) {
             return Ok(Vec::new());
         }
-        let placement = self.placement(backup)?;
+        let mut placement = self.placement(backup)?;
         let stored = BTreeSet::from_iter(parts.iter().map(|part| &part.address));
         let missing = placement.members.iter().filter(|node| !stored.contains(&node.address));
         damage.extend(missing.map(|node| (node.address.clone(), Damage::total())));
+        // A missing node also had the keyspaces whose replication is not recorded.
+        if names.is_empty() && damage.values().any(|damage| damage.is_total) {
+            parts.sort_by_key(|part| damage.get(&part.address).is_some_and(|own| own.is_total));
+            for name in self.stored_keyspaces(&backup.start.tag, &parts)? {
+                placement.replication.entry(name).or_default();
+            }
+        }
         let mut losses = placement.losses(&damage, names);
         let positions = BTreeSet::from_iter(losses.iter().filter_map(|loss| loss.position));
         if !positions.is_empty() {

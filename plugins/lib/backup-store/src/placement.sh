@@ -10,9 +10,12 @@ write_placement() (
     # A long name of a rack touches the status. Only tokens that are numbers can be ordered.
     if timeout --foreground 900 "$@" ring </dev/null >"$scratch/ring" &&
         awk '/(Up|Down|\?) +(Normal|Leaving|Moving) / { count++; odd += ($NF !~ /^-?[0-9]+$/); print $NF, $1 }
-            END { exit (odd || !count) }' "$scratch/ring" >"$scratch/tokens"; then
-        sort -n "$scratch/tokens" >>"$file"
+            END { exit (odd || !count) }' "$scratch/ring" >"$scratch/tokens" &&
+        { cat "$file" && sort -n "$scratch/tokens"; } >"$scratch/placement"; then
+        mv "$scratch/placement" "$file"
     else
+        # The disk may be full, and the backup's other records need room.
+        rm -f "$scratch/ring" "$scratch/tokens" "$scratch/placement"
         echo "no tokens"
     fi
 )
@@ -25,6 +28,16 @@ get_placement() {
     placement=$scratch/backup/placement.txt
     : >>"$placement"
     grep -qsF "$(sha256_of "$placement")" "$scratch/backup/SHA256SUMS" || : >"$placement"
+}
+
+# Hands over the keyspaces of which PART has files; none if its list is missing or damaged.
+read_keyspaces() {
+    open_store
+    get_part "$PART" "$scratch/part"
+    list=$scratch/part/$TAG.txt
+    [ -f "$list" ] && [ "$(sha256_of "$list")" = "$LIST_SHA256" ] || list=/dev/null
+    awk '{ sub(/\/.*/, "", $3) } !seen[$3]++ { print $3 }' "$list" >"$scratch/answer"
+    hand_over "$scratch/answer"
 }
 
 read_replication() {

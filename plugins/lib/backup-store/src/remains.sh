@@ -5,8 +5,9 @@
 # it adds `KIND KEYSPACE.TABLE FILE` to $scratch/left-out:
 #   lost    The SSTable is left out with all its components.
 #   index   The same, for an SSTable of a secondary index.
-#   spared  No row is lost. Cassandra rebuilds the summary, the filter, the TOC, and the files of
-#           SAI and SASI. It reads an SSTable without its digest or its CRC file.
+#   spared  No row is lost. Cassandra rebuilds the summary, the filter, and the files of SAI and
+#           SASI. It reads an SSTable without its TOC, its digest or its CRC file.
+# Most SSTables of the format bti share one object for an empty Rows.db, which is never bad.
 sort_out() {
     : >>"$scratch/left-out"
     REPORT=$scratch/left-out awk '
@@ -18,7 +19,7 @@ sort_out() {
             # The files of SAI are valid only together.
             group = $3 ~ /-SAI\+/ ? sstable "-SAI" : $3
         }
-        pass == 1 && ($1 "." $4) in bad {
+        pass == 1 && ($1 "." $4) in bad && !($2 == 0 && $3 ~ /-Rows\.db$/) {
             kind = $3 ~ /\/\./ ? "index" : "lost"
             if (!is_component || $3 ~ /-((Summary|Filter|CRC)\.db|TOC\.txt|(Digest\.|SAI\+|SI_)[^\/]*)$/)
                 kind = "spared"
@@ -39,6 +40,7 @@ download_remains() {
     fi
     [ -z "${WAS_DAMAGED-}" ] || corrupt_objects >>"$scratch/wanted"
     sort_out "$1" "$scratch/wanted"
+    awk '$2 == 0 { print $1 "." $4 }' "$scratch/kept" | (cd "$2.objects" && xargs -r touch)
     link_objects "$scratch/kept" "$2"
 }
 

@@ -1,6 +1,7 @@
 //! Restores of backups with bad files.
 use crate::{restores::site_with_backup, site::Site};
-use quorate_backup_store::{Damage, NodeFiles, NodeSource, StoreOptions};
+use quorate_backup_store::{Damage, NodeFiles, NodeSource, PLACEMENT_SCRIPT, StoreOptions};
+use quorate_node_data::testing::Machine;
 use serde_json::json;
 
 #[test]
@@ -29,6 +30,13 @@ fn stream_needs_consent_for_damage_and_then_for_loss() {
 }
 
 #[test]
+fn backup_goes_on_without_tokens_that_cannot_be_sorted() {
+    let steps = "scratch=.; sort() { echo 1 a; false; }
+        write_placement file {} sh -c 'echo a r Up Normal 1'; cat file";
+    assert_eq!(Machine::default().sh(&[PLACEMENT_SCRIPT, steps].concat()), "no tokens\n{}");
+}
+
+#[test]
 #[ignore = "needs rclone"]
 fn node_loses_only_sstables_that_cassandra_cannot_complete() {
     let site = Site::new();
@@ -36,10 +44,12 @@ fn node_loses_only_sstables_that_cassandra_cannot_complete() {
         echo built >system/IndexInfo-03/nb-1-big-Data.db
         echo schema >system_schema/tables-05/nb-1-big-Data.db
         echo bad | tee shop/carts-01/nb-1-big-Index.db system_traces/events-04/nb-1-big-Data.db
+        mkdir -p unrecorded/t-06; : >unrecorded/t-06/da-1-bti-Rows.db
         cd shop/spared-02; echo bad | tee nb-1-big-Summary.db nb-1-big-SAI+aa+Meta.db
         echo rows >nb-1-big-Data.db; echo sai >nb-1-big-SAI+aa+GroupComplete.db");
     site.backup("1", json!({})).unwrap();
     site.sh(&format!("rm {} {}", site.object("bad"), site.object("idx")));
+    site.sh("rm $(find store/test/data -type f -empty)");
     let (node, args) = site.node("job", "download", &json!({}));
     let store = StoreOptions::require(&args).unwrap().open(&node, "test");
     let backup = store.find("backup-1").unwrap();
@@ -58,6 +68,8 @@ fn node_loses_only_sstables_that_cassandra_cannot_complete() {
     site.sh("test ! -e store/test; mv unmounted store/test");
 
     let expected = Damage { is_total: false, tables: ["shop.carts".into()].into() };
+    // An earlier attempt took the node for missing.
+    files.download_schema(&store, &backup, &source).unwrap();
     assert_eq!(download().unwrap(), expected);
     assert_eq!(store.inspect_part("backup-1", &source.part).unwrap(), expected);
     assert_eq!(files.table_sizes(&store).unwrap()["shop.spared"], 17);
@@ -65,6 +77,9 @@ fn node_loses_only_sstables_that_cassandra_cannot_complete() {
 
     files.download_schema(&store, &backup, &source).unwrap();
     assert_eq!(placed(), "schema");
+    let missing = [(source.part.address.clone(), Damage::total())].into();
+    let losses = store.judge(&backup, &missing, &[]).unwrap();
+    assert!(losses.iter().any(|loss| loss.name == "unrecorded"), "{losses:?}");
     site.sh(&format!("rm {}", site.object("schema")));
     assert!(download().unwrap_err().message.contains("has a whole system_schema"));
     site.sh("rm store/test/lists/*/backup-1.txt");
