@@ -220,10 +220,10 @@ impl<H: RestoreHost> RollBack<'_, H> {
     pub(crate) fn verify(&self) -> Result<Outcome, Failure> {
         let (node, report, tag) = (self.0.node, self.0.schema_report()?, self.safety_snapshot());
         node.note(ResultNote::product(format!("rolled back to {}", self.0.options.tag)));
-        node.note(ResultNote::next_step(format!("to undo it, run {}", self.undo_command())));
         node.note(ResultNote::next_step(format!(
-            "when you are sure, run `quorate clear-snapshots --tag {tag}`, and clear Cassandra's \
-             own truncated-… snapshots of these tables"
+            "check the rows. If they are right, run `quorate clear-snapshots --tag {tag}`, and \
+             clear any truncated-… snapshots. If not, undo this with {}",
+            self.undo_command()
         )));
         if node.context().left_out > 0 && node.context().target_index == 0 {
             node.add_finding(
