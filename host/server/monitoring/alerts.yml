@@ -146,7 +146,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Tables of {{ $labels.cluster }} are close to gc_grace_seconds without a repair.
+          summary: Tables of {{ $labels.cluster }} are due for a repair.
           description: Run `quorate repairs status -c {{ $labels.cluster }}`.
 
       - alert: QuorateRepairOverdue

@@ -281,7 +281,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: prod, state: due}
             exp_annotations:
-              summary: Tables of prod are close to gc_grace_seconds without a repair.
+              summary: Tables of prod are due for a repair.
               description: Run `quorate repairs status -c prod`.
 
   - name: QuorateRepairOverdue
