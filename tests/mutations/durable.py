@@ -117,7 +117,7 @@ DURABLE = [
         "not-ended-and-forgotten",
         "a node counts as back although a program of its last attempt couldn't be ended there",
         REPLAY,
-        "live.state.has_lost_calls() || live.actions.handed_on.has_leftover()",
+        "live.state.has_lost_calls()\n            || live.actions.handed_on.has_leftover()",
         "live.state.has_lost_calls()",
         by="runner/replay/unterminable_action_stays_lost",
     ),
