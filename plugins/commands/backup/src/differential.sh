@@ -108,13 +108,15 @@ match_objects() {
     OUT=$scratch/ SUFFIX=$suffix awk '
         FILENAME == ARGV[1] { retired[$1] = 1; next }
         FILENAME == ARGV[2] { own[$1] = 1; next }
-        FILENAME == ARGV[3] {
-            if (split($2, name, ".") == 2 && !($2 in retired) && (!ENVIRON["FULL"] || name[2] in own))
-                stored[name[1] " " $1] = name[2]
+        FILENAME == ARGV[3] || FILENAME == ARGV[4] { wanted[$2] = 1 }
+        FILENAME == ARGV[3] { cached[$1] = $2 " " $3; next }
+        FILENAME == ARGV[4] { hashed[$1] = $2 " " $3; source[$1] = substr($0, length($1 $2 $3) + 4); next }
+        FILENAME == ARGV[5] {
+            # The part may have a million objects of other backups.
+            if (split($2, name, ".") != 2 || !(name[1] in wanted)) next
+            if (!($2 in retired) && (!ENVIRON["FULL"] || name[2] in own)) stored[name[1] " " $1] = name[2]
             next
         }
-        FILENAME == ARGV[4] { cached[$1] = $2 " " $3; next }
-        FILENAME == ARGV[5] { hashed[$1] = $2 " " $3; source[$1] = substr($0, length($1 $2 $3) + 4); next }
         {
             content = $1 in hashed ? hashed[$1] : cached[$1]
             digest = substr(content, 1, 64)
@@ -133,7 +135,7 @@ match_objects() {
                 next
             }
             print $1, content >(ENVIRON["OUT"] "cache")
-        }' "$scratch/retired" "$work/suffixes" "$scratch/objects" "$scratch/old-cache" "$work/digests" "$scratch/files"
+        }' "$scratch/retired" "$work/suffixes" "$scratch/old-cache" "$work/digests" "$scratch/objects" "$scratch/files"
 }
 
 # An archived object cannot be read, so it counts as retired.
@@ -164,8 +166,10 @@ claim_objects() {
     find "$scratch/notices" -type f -exec awk 1 {} + >>"$scratch/retired"
     list_stored_objects
     awk 'FILENAME == ARGV[1] { retired[$1] = 1; next }
-        FILENAME == ARGV[2] { present[$2] = 1; next }
-        $1 in retired || !($1 in present)' "$scratch/retired" "$scratch/objects" "$scratch/reused" >"$scratch/lost"
+        FILENAME == ARGV[2] { lost[$1] = 1; next }
+        !($2 in retired) { delete lost[$2] }
+        END { for (object in lost) print object }' \
+        "$scratch/retired" "$scratch/reused" "$scratch/objects" >"$scratch/lost"
 }
 
 # Writes the files that were just uploaded over their damaged copies too, which earlier backups use.
