@@ -1,4 +1,5 @@
 //! `backups drill`: restores one node's part on a spare host, and lets Cassandra read all of it.
+use crate::verify::document_words;
 use quorate_backup_store::{
     Backup, BackupState, DOWNLOAD_SCRIPT, LATEST_TAG, OWN_RING, Part, Store,
 };
@@ -58,6 +59,7 @@ pub(crate) fn run<H: Host + Script + Files + Backups>(
     refuse_member(node)?;
     let directories = paths.directory_settings(node)?.data()?;
     let backup = choose_backup(&store, args.text("tag")?, args.text("label")?)?;
+    store.check_no_piece_is_lost(&backup)?;
     store.pieces(&backup)?.iter().try_for_each(|(store, piece)| check_documents(store, piece))?;
     let last_drilled = node.host().backup_context()?.last_drilled;
     let part = choose_part(store.parts(&backup)?, args.text("from")?, last_drilled.as_deref())?;
@@ -139,9 +141,7 @@ fn check_documents<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     backup: &Backup,
 ) -> Result<(), Failure> {
-    let digest = backup.finish.iter().map(|finish| finish.nodes_sha256.as_str());
-    let schema = ["schema.json", "schema.cql"].into_iter().filter(|_| backup.start.has_schema);
-    let words = Vec::from_iter(digest.chain(["ring.json"]).chain(schema).map(String::from));
+    let words = document_words(backup);
     run_step(store, store.step(SCRIPT, "check_documents", &words).env("TAG", &backup.start.tag))
 }
 

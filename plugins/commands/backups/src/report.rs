@@ -74,6 +74,7 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
 ) -> Result<Outcome, Failure> {
     let inventory = read_inventory(store, options)?;
     let (backups, rings) = (&inventory.backups, inventory.rings());
+    let failed_drill = inventory.damaged_in_drill(&store.node().host().backup_context()?);
     let ring_name = |backup: &Backup| match inventory.ring_of(backup) {
         None => "unknown".to_owned(),
         Some(OWN_RING) => "this".to_owned(),
@@ -82,6 +83,7 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
     let with_ring = |backup: &Backup| {
         let mut all = to_json(&inventory, backup);
         all["ring_name"] = ring_name(backup).into();
+        all["failed_drill"] = (failed_drill == Some(backup)).into();
         all
     };
     // Also for JSON, since this fails if the store does not exist.
@@ -99,6 +101,10 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
                 let uploaded = (is_recent && backup.state() == BackupState::Incomplete)
                     .then(|| unfinished::uploaded_nodes(store, backup));
                 let mut row = backup_row(&inventory, backup, uploaded.transpose()?, now_ms);
+                if let Some(notes) = row.last_mut().filter(|_| failed_drill == Some(backup)) {
+                    let separator = if notes.is_empty() { "" } else { ", " };
+                    *notes = format!("failed a drill{separator}{notes}");
+                }
                 if has_others {
                     row.insert(2, ring_name(backup));
                 }

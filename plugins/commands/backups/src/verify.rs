@@ -10,6 +10,7 @@ use quorate_sdk::{
 };
 use serde_json::json;
 
+const SCRIPT: &str = include_str!("verify.sh");
 /// The stage that comes first if there are several stores.
 pub(crate) const ASSIGN_STAGE: &str = "assign";
 
@@ -51,6 +52,8 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
         }
         let inventory = store.inventory()?;
         let intact = inventory.backups.iter().find(|now| now.start.tag == *tag && !now.is_damaged);
+        // Another store may still have a mark.
+        let intact = intact.filter(|now| !inventory.may_lack_stores(now));
         inventory.report(node.host(), intact, BackupChange::Intact)?;
     }
     Ok(outcome)
@@ -65,6 +68,25 @@ fn good_verdict(backup: &Backup, is_quick: bool) -> String {
         true => format!("no file is missing in {tag}{size}, but their content was not read"),
         false => format!("found no damage in {tag}{size}"),
     }
+}
+
+/// Returns the digest of a finished backup's `nodes.json`, and the names of its ring and schema.
+pub(crate) fn document_words(backup: &Backup) -> Vec<String> {
+    let digest = backup.finish.iter().map(|finish| finish.nodes_sha256.as_str());
+    let schema = ["schema.json", "schema.cql"].into_iter().filter(|_| backup.start.has_schema);
+    digest.chain(["ring.json"]).chain(schema).map(String::from).collect()
+}
+
+fn verify_documents<H: Host + Script + Files>(
+    store: &Store<'_, H>,
+    piece: &Backup,
+) -> Result<(), Failure> {
+    let tag = &piece.start.tag;
+    if piece.finish.is_some() {
+        store.step(SCRIPT, "verify_documents", &document_words(piece)).env("TAG", tag).check()?;
+    }
+    store.members(tag)?;
+    store.schema(piece).map(drop)
 }
 
 /// Verifies the run's share of the parts. The first target also verifies the schema and the ring.
@@ -84,7 +106,7 @@ fn verify_share<H: Host + Script + Files + Results>(
     for (done, (store, part)) in (0..).zip(&share) {
         node.progress_of(&format!("verifying {}", part.address), done, share.len() as u64);
         let address = part.address.replace(|c: char| !c.is_ascii_hexdigit() && c != '.', ":");
-        let call = store.part_step(include_str!("verify.sh"), "verify_part", &[], tag, part);
+        let call = store.part_step(SCRIPT, "verify_part", &[], tag, part);
         let call = call.env("NODE", &address);
         let call = call.env("QUICK", switch(is_quick)).env("JSON", switch(options.is_json));
         let call = call.env("WAS_DAMAGED", switch(backup.is_damaged));
@@ -107,11 +129,10 @@ fn verify_share<H: Host + Script + Files + Results>(
         }
     }
     if node.context().target_index == 0 {
-        for (store, _) in store.pieces(backup)? {
-            let errors = [store.members(tag).err(), store.schema(backup).err()];
-            let errors = errors.into_iter().chain([store.schema_text(backup).err()]).flatten();
-            problems.extend(errors.map(|failure| failure.message));
+        for (store, piece) in store.pieces(backup)? {
+            problems.extend(verify_documents(&store, &piece).err().map(|failure| failure.message));
         }
+        problems.extend(store.check_no_piece_is_lost(backup).err().map(|failure| failure.message));
         if !is_whole {
             problems.push("it is incomplete; `backups show` names the missing nodes".into());
         } else if backup.state() == BackupState::Partial {

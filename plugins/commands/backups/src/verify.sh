@@ -121,3 +121,45 @@ verify_part() {
     sed -n 's|^[^ ]* [^ ]* data/.*/||p' "$scratch/lost" >"$scratch/damaged"
     fail_damaged "$scratch/damaged" "bad files: $(wc -l <"$scratch/lost")"
 }
+
+# find_bad_document DIRECTORY NODES_SHA256 NAME...: prints the first bad one of nodes.json, these
+# files, and placement.txt, which older backups lack.
+find_bad_document() (
+    cd "$1" || exit
+    : >>SHA256SUMS
+    echo "$2  nodes.json" | cat - SHA256SUMS >"$scratch/sums"
+    shift 2
+    if [ -f placement.txt ] || grep -q ' placement\.txt$' SHA256SUMS; then set -- "$@" placement.txt; fi
+    for name in nodes.json "$@"; do
+        if [ -f "$name" ] && grep -qxF "$(sha256sum "$name")" "$scratch/sums"; then continue; fi
+        echo "$name"
+        break
+    done
+)
+
+# verify_documents NODES_SHA256 NAME...: checks the files that describe the whole backup, also in
+# each finished pin. A good set replaces the bad ones.
+verify_documents() {
+    open_store
+    run_rclone lsf --files-only --include "/$TAG.*" --include "/$TAG@*" "$root/index" >"$scratch/index"
+    awk 'sub(/\.(started|finished)\.json$/, "") && ++records[$0] == 2 {
+        tag = $0
+        sub(/@[0-9a-f]+$/, "", tag)
+        if (tag == ENVIRON["TAG"] "") print
+    }' "$scratch/index" >"$scratch/copies"
+    [ -s "$scratch/copies" ] || fail "a purge has removed $TAG"
+    good=
+    : >"$scratch/bad"
+    while read -r copy; do
+        get_directory "backups/$copy" "$scratch/sets/$copy" --max-depth 1
+        bad=$(find_bad_document "$scratch/sets/$copy" "$@")
+        if [ -z "$bad" ]; then good=$scratch/sets/$copy; else echo "$copy $bad" >>"$scratch/bad"; fi
+    done <"$scratch/copies"
+    while read -r copy bad; do
+        if [ -f "$scratch/sets/$copy/$bad" ]; then state=damaged; else state=missing; fi
+        [ -n "$good" ] || fail_document "$bad of the backup $TAG is $state"
+        (put_records "$good" "backups/$copy") ||
+            fail "backups/$copy/$bad is $state, and cannot be replaced with its good copy"
+        echo "replaced backups/$copy/$bad with its good copy" >&2
+    done <"$scratch/bad"
+}

@@ -120,6 +120,30 @@ impl<H: Host + Script + Files> Store<'_, H> {
         Ok(pieces.into_iter().map(|(store, entry)| (store, Backup::of(&entry))).collect())
     }
 
+    /// Checks that a partial backup was made so, and has not vanished from one of the stores.
+    ///
+    /// # Errors
+    /// A store cannot be read, or has lost its piece (code `absent`).
+    pub fn check_no_piece_is_lost(&self, backup: &Backup) -> Result<(), Failure> {
+        if self.is_single() || backup.state() != BackupState::Partial {
+            return Ok(());
+        }
+        let tag = &backup.start.tag;
+        let (pieces, records) = (self.read_pieces(tag)?, self.node_records(backup)?);
+        for name in pieces.iter().flat_map(|(_, entry)| &entry.data_centers) {
+            // The data center may have had another store then.
+            let mut parts = records.iter().flat_map(|record| &record.part);
+            let is_found = parts.any(|part| part.data_center == *name)
+                || pieces.iter().any(|(store, _)| store.serves(name));
+            if self.serves(name) && !is_found {
+                let advice = "check its URL and mount, or leave it out of --store";
+                let why = format!("the store of {name} no longer has {tag}: {advice}");
+                return Err(Failure::new("absent", why));
+            }
+        }
+        Ok(())
+    }
+
     /// Says that the cluster has no backups, and names the clusters that have some.
     ///
     /// # Errors

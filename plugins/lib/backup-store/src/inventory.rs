@@ -54,6 +54,11 @@ impl Inventory {
         backup.state() == BackupState::Complete || self.entry_of(backup).is_some_and(is_piece)
     }
 
+    /// Returns `true` if the backup may be partial only because the job does not see all stores.
+    pub fn may_lack_stores(&self, backup: &Backup) -> bool {
+        backup.state() == BackupState::Partial && self.may_be_complete(backup)
+    }
+
     /// Returns the `--label` with which one of these backups was made.
     pub fn label_of(&self, backup: &Backup) -> &str {
         self.entry_of(backup).map_or("", |entry| &entry.label)

@@ -1,6 +1,6 @@
 //! `--tag latest`: a first stage chooses the backup, and hands its tag to all later runs as its
 //! value. So neither a purge nor a new damage mark can give two runs different backups.
-use crate::{Backup, BackupState, StartRecord, Store};
+use crate::{Backup, BackupState, StartRecord, Store, drill_damage::drill_warning};
 use quorate_membership::text::utc;
 use quorate_sdk::{
     Args, Backups, Failure, Files, Host, Node, Outcome, Results, Script, Select, Stage,
@@ -110,8 +110,12 @@ impl<H: Host + Script + Files + Backups + Results> Store<'_, H> {
             ));
         }
         node.set_value(tag)?;
-        let text = format!("the latest backup is {tag}, of {}", utc(chosen.start.started_ms));
+        let mut text = format!("the latest backup is {tag}, of {}", utc(chosen.start.started_ms));
         node.info(&text);
+        if let Some(warning) = drill_warning(&inventory, &node.host().backup_context()?, tag) {
+            node.warn(&format!("{warning}: check it with `quorate backups drill --tag {tag}`"));
+            text = format!("{text}; {warning}");
+        }
         Ok(Outcome::done(text))
     }
 }

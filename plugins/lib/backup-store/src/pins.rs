@@ -14,6 +14,7 @@ impl<'a, H: Host + Script + Files + Backups> Store<'a, H> {
     pub fn pin(&self, tag: &str) -> Result<bool, Failure> {
         if !self.is_single() {
             let backup = self.find(tag)?;
+            self.check_no_piece_is_lost(&backup)?;
             let mut pieces = self.pieces(&backup)?;
             // An unfinished piece is refused before any other is pinned.
             pieces.sort_by_key(|(_, piece)| piece.finish.is_some());

@@ -72,7 +72,7 @@ pub(crate) fn choose(
         }
     };
     label.map_or(Ok(()), |label| inventory.check_label(label))?;
-    let (mut reasons, mut groups) = (KeepReasons::default(), BTreeMap::<_, Vec<_>>::new());
+    let (mut reasons, mut groups) = (KeepReasons::default(), BTreeMap::<_, Vec<&Backup>>::new());
     for backup in &inventory.backups {
         let (tag, own_label) = (&backup.start.tag, inventory.label_of(backup));
         if inventory.pin_of(backup) != PinState::Unpinned {
@@ -96,6 +96,16 @@ pub(crate) fn choose(
     for group in groups.values() {
         for (backup, rules) in group.iter().zip(retention.reasons(group, now_ms)) {
             reasons.add(&backup.start.tag, rules);
+        }
+        // A backup of one data center does not replace that piece of a backup of all.
+        if group.iter().any(|backup| inventory.may_lack_stores(backup)) {
+            let mut whole = group.clone();
+            whole.retain(|backup| inventory.may_be_complete(backup));
+            for (backup, rules) in whole.iter().zip(retention.reasons(&whole, now_ms)) {
+                if reasons.of(backup).is_empty() {
+                    reasons.add(&backup.start.tag, rules);
+                }
+            }
         }
     }
     Ok(reasons)

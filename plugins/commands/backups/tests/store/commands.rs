@@ -53,7 +53,13 @@ fn damage_is_found_and_not_inherited() {
 fn damaged_record_fails_verification() {
     let site = Site::new();
     site.backup("1", json!({})).unwrap();
-    for path in ["lists/*/*.txt", "lists/*/*.json", "backups/*/ring.json", "backups/*/nodes.json"] {
+    for path in [
+        "lists/*/*.txt",
+        "lists/*/*.json",
+        "backups/*/ring.json",
+        "backups/*/nodes.json",
+        "backups/*/placement.txt",
+    ] {
         site.sh(&format!("cd store/test; cp {path} ../sound; echo >>$(ls {path})"));
         let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
         assert!(failure.message.contains("bad files") || failure.message.contains("is damaged"));

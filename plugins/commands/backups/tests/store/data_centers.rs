@@ -77,6 +77,15 @@ fn released_store_becomes_one_of_two() {
     assert!(refusal.message.contains("--allow-last"), "{refusal}");
     site.sh("rm store/test/index/backup-0.started.json");
     assert_eq!(state(&site, &both), "partial");
+    for action in ["verify", "pin"] {
+        let failure = site.backups(action, tagged("backup-0")).unwrap_err();
+        assert!(failure.message.contains("the store of dc2 no longer has backup-0"), "{failure}");
+    }
     site.sh("rm -r store");
     assert!(back_up(&site, "1", &both, &ring()[1..]).contains("the backup is partial"));
+
+    // The other store may come back, so the backup of dc1 alone does not replace the older one.
+    let remaining = format!("file://{}/new", site.machine.root);
+    let purge = json!({"store": remaining, "keep-last": 1, "dry-run": true});
+    assert_eq!(site.backups("purge", purge).unwrap(), "would remove 0 of 2 backups");
 }

@@ -1,5 +1,5 @@
 //! `backups drill`, with a script in place of Java. `tests/cassandra` runs the real one.
-use crate::site::Site;
+use crate::{released::printed, site::Site};
 use quorate_sdk::testing::BEGIN_OF_2026;
 use serde_json::json;
 
@@ -64,8 +64,17 @@ fn purge_keeps_earlier_backups_until_a_later_one_passes() {
     site.sh(&format!("printf {} >damaged-in-drill", BEGIN_OF_2026 + 2));
     let purge = || site.backups("purge", json!({"keep-last": 1, "dry-run": true})).unwrap();
     assert_eq!(purge(), "would remove 1 of 4 backups");
+    let listed = printed(&site, "list");
+    assert_eq!(
+        [1, 2].map(|at: usize| listed["backups"][at]["failed_drill"].as_bool()),
+        [Some(true), Some(false)]
+    );
+    let (node, args) = site.node("9", "latest", &json!({"action": "show", "tag": "latest"}));
+    let latest = || format!("{:?}", command_backups::run(&node, &args).unwrap());
+    assert!(latest().contains("damage in backup-2, which backup-4 may share"));
     for (passed, count) in [("backup-1", 1), ("backup-2", 3), ("backup-4", 3)] {
         site.sh(&format!("printf {passed} >passed-in-drill"));
         assert_eq!(purge(), format!("would remove {count} of 4 backups"), "{passed}");
     }
+    assert!(!latest().contains("damage"));
 }

@@ -24,8 +24,9 @@ fn pinned_backup_outlives_the_released_purge() {
     let site = site();
     assert_eq!(site.backups("pin", golden()).unwrap(), "pinned backup-golden");
     site.sh("cd store/test/lists/*; truncate -s 9 *@*.txt backup-golden.json");
+    site.sh("truncate -s 9 store/test/backups/*@*/ring.json");
     site.backups("verify", json!({"tag": "backup-golden", "quick": true})).unwrap();
-    site.sh("cd store/test/lists/*; cmp *.txt && cmp *.json");
+    site.sh("cd store/test/lists/*; cmp *.txt && cmp *.json && cmp ../../backups/*/ring.json");
     site.sh(&released_purge("backup-golden"));
     assert_eq!(site.sh("find store -name 'backup-golden.*'"), "");
     assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");

@@ -27,7 +27,7 @@ pub(crate) fn released_purge(tag: &str) -> String {
 }
 
 /// Returns the JSON of an action, which prints it with `cat`.
-fn printed(site: &Site, action: &str) -> Value {
+pub(crate) fn printed(site: &Site, action: &str) -> Value {
     site.sh(
         r#"echo '[ $# = 0 ] && exec tee "$HOME/printed"; PATH=${PATH#*:} exec cat "$@"' >bin/cat
         chmod +x bin/cat"#,
