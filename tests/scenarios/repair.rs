@@ -6,6 +6,7 @@ use quorate_sim::{NodetoolFault, RepairRecord, Sim, SimRelease, SimSpec};
 use serde_json::Value;
 use std::{
     collections::BTreeSet,
+    fs,
     hash::{DefaultHasher, Hash, Hasher},
 };
 
@@ -138,6 +139,15 @@ async fn hung_repair_is_ended_and_repeated() {
     env.sim.hold_only_repairs_of(0);
     let flags = format!("{ONE_SEGMENT} --segment-timeout 5s --hung-after 2s");
     let job = RunningCli::new(env.spawn_job("repair", &split_args(&flags)));
+    // The simulated nodetool prints only when it ends, so the test writes its first line.
+    let position = |sim: &Sim| sim.repairs().iter().position(|repair| repair.coordinator == 0);
+    env.wait_until(|sim| position(sim).is_some()).await;
+    let line = format!("Starting repair command #{}, repairing\n", position(&env.sim).unwrap() + 1);
+    let jobs = fs::read_dir(env.sim.home(0).join(".quorate/actions")).unwrap().flatten();
+    let actions = jobs.filter_map(|job| fs::read_dir(job.path()).ok()).flatten().flatten();
+    let outputs = actions.map(|action| action.path().join("out"));
+    let newest = outputs.max_by_key(|path| path.metadata().and_then(|file| file.modified()).ok());
+    fs::write(newest.unwrap(), line).unwrap();
     let is_ended = |repair: &RepairRecord| repair.ended.is_some() && !repair.succeeded;
     env.wait_until(|sim| sim.repairs().iter().any(is_ended)).await;
     env.sim.release_all();

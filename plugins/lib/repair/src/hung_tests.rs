@@ -1,13 +1,19 @@
 //! When a hung repair is ended, and what becomes of its segment.
-use crate::{hung::OwnRepair, run, test_calls::*};
+use crate::{
+    hung::{OwnRepair, check_age},
+    run,
+    test_calls::*,
+};
 use quorate_lifecycle::beans::THREAD_POOLS;
 use quorate_sdk::{
-    Args, Node, NodeFacts, RunContext,
-    testing::{Reply, Scripted, bean_names, facts},
+    Args, CallError, Node, NodeFacts, RunContext,
+    testing::{BEGIN_OF_2026, Reply, Scripted, bean_names, facts},
 };
 use serde_json::json;
 
 type Call = (&'static str, Reply);
+
+const STARTED: &str = "Starting repair command #7 (id), repairing";
 
 fn pools(place: &str, names: &[&str]) -> Call {
     let names = Vec::from_iter(names.iter().map(|name| format!("m:type=ThreadPools,scope={name}")));
@@ -32,7 +38,9 @@ fn hung_segment_is_ended_three_times_and_never_recorded() {
     let mut calls = [started(false, one_range()), left(one_range())].concat();
     for is_retry in [false, true, true] {
         calls.extend(claim("claim n1 n2", json!({}), ring(is_retry, "a")));
-        calls.extend([(ALL, timeout_reply()), own(), untuned()]);
+        let mut timeout = CallError::timed_out(1000);
+        timeout.extra.stdout = STARTED.into();
+        calls.extend([(ALL, Reply::Error(timeout)), own(), untuned()]);
         calls.extend(released("release 0"));
         calls.extend(waited(ALL, timeout_reply(), timeout_reply()).split_off(1));
         calls.extend([count(1), own(), terminated(), ("wait no-repair", Reply::Node(facts("UN")))]);
@@ -47,11 +55,12 @@ fn hung_segment_is_ended_three_times_and_never_recorded() {
 }
 
 #[test]
-fn repair_is_foreign_if_nodetool_outlived_its_own() {
+fn repair_is_foreign_unless_nodetool_names_it() {
     for (output, is_own) in [
-        ("Starting repair command #7 (id), repairing", true),
+        (STARTED, true),
+        ("", false),
         ("Starting repair command #70 (id), repairing", false),
-        ("for range [(1,2]] finished (progress: 9%)", true),
+        ("for range [(1,2]] finished (progress: 9%)", false),
         ("(progress: 9%)\nRepair completed successfully", false),
         ("Repair command #6 finished in 1 second", false),
     ] {
@@ -76,9 +85,17 @@ fn repair_is_ended_only_if_it_is_alone() {
     ] {
         let host = Scripted::new(calls);
         let node = host.node("UN").with_jmx().with_jmx_change();
-        let failure = OwnRepair::find(&node, "").and_then(|own| own.end(&node, true)).err();
+        let failure = OwnRepair::find(&node, STARTED).and_then(|own| own.end(&node, true)).err();
         let expected = refusal.map(|text| format!("another repair {text}"));
         assert_eq!(failure.map(|failure| failure.message), expected);
         host.assert_finished();
     }
+}
+
+#[test]
+fn checks_from_before_a_long_interruption_are_refused() {
+    let host = Scripted::default();
+    check_age(&host, BEGIN_OF_2026 - 1000).unwrap();
+    let failure = check_age(&host, BEGIN_OF_2026 - 3_600_000).unwrap_err();
+    assert!(failure.message.contains("interrupted"));
 }
