@@ -3,50 +3,52 @@
 use crate::{
     repairer::{OUTDATED, RunPart, SegmentRepairer, counted},
     segments::{self, KeyspaceWork},
+    table_facts::Tables,
     table_groups,
 };
-use quorate_sdk::{Failure, Host, Nodetool, Outcome, Remedy, Repairs, Replicas, Tunables};
-use std::{collections::BTreeSet, rc::Rc};
+use quorate_sdk::{
+    Failure, Host, Node, Nodetool, Outcome, RemainingRanges, Remedy, RepairQuery, Repairs,
+    Replicas, Tunables,
+};
+use std::{cell::OnceCell, collections::BTreeSet, rc::Rc};
 
 /// Ends a run whose work never ends, for example because the ring keeps changing.
 const MAX_ROUNDS: u32 = 50;
 
+type ListTables<'a> = &'a dyn Fn(Option<&String>) -> Tables;
+
 /// Repairs all that is left of `work`. `expire` is called after a wait so long that finished
-/// segments may be too old.
+/// segments may be too old. `list_tables` gets the key of a member that it may ask, and is `None`
+/// if no other node can repair this one's ranges in groups.
 pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunables>(
     mut repairer: SegmentRepairer<'_, H>,
     mut work: Vec<KeyspaceWork>,
     part: RunPart,
     expire: &dyn Fn(&mut [KeyspaceWork]),
+    list_tables: Option<ListTables<'_>>,
 ) -> Result<Outcome, Failure> {
     let (node, scope, mut expire) = (repairer.node, repairer.scope, Some(expire));
+    let list_tables = list_tables.filter(|_| scope.segments.is_none() && !scope.whole);
     // Groups follow from sizes, which only a retry reads again.
     let mut is_regrouped = node.context().attempt > 1;
     for round in 0..MAX_ROUNDS {
         expire.take_if(|_| repairer.has_waited_long).into_iter().for_each(|it| it(&mut work));
-        let (mut all, mut stranded, mut retry) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let (mut all, mut stranded) = (Vec::new(), Vec::new());
         is_regrouped |= !repairer.dropped.is_empty();
         for work in &mut work {
             let keyspace = &work.query.keyspace;
             work.table_bytes
                 .retain(|(table, _)| !repairer.dropped.contains(&format!("{keyspace}.{table}")));
             for (group, left) in table_groups::remaining(node.host(), work, is_regrouped)? {
+                if !left.stranded.is_empty() {
+                    stranded.push((group.query.clone(), left.clone()));
+                }
                 let ranges = group.participants.select(left.ranges);
                 all.extend(segments::divide(&Rc::new(group), ranges));
-                stranded.extend((!left.stranded.is_empty()).then(|| keyspace.clone()));
-                retry.extend(left.retry);
             }
-        }
-        stranded.dedup();
-        if all.is_empty() && !stranded.is_empty() {
-            if !is_regrouped && work.iter().any(|work| !work.table_bytes.is_empty()) {
-                // Another node may have repaired the moved ranges in other groups.
-                is_regrouped = true;
-                continue;
-            }
-            return Err(stranded_failure(&node.context().job, &stranded, &retry));
         }
         if all.is_empty() {
+            check_stranded(node, stranded, list_tables)?;
             return Ok(summary(&repairer.repaired, round > 0));
         }
         if all.len() > scope.max_segments as usize && all.iter().any(|one| one.work.is_group) {
@@ -63,6 +65,53 @@ pub(crate) fn repair_remaining<H: Host + Nodetool + Repairs + Replicas + Tunable
         }
     }
     Err(Failure::new("incomplete", format!("ranges are still left after {MAX_ROUNDS} rounds")))
+}
+
+/// Fails if ranges that have moved away are not repaired. Another node may have repaired them in
+/// groups of its own, which count only in a query for a single table.
+fn check_stranded(
+    node: &Node<impl Host + Repairs>,
+    stranded: Vec<(RepairQuery, RemainingRanges)>,
+    list_tables: Option<ListTables<'_>>,
+) -> Result<(), Failure> {
+    let (known, mut keyspaces, mut retry) =
+        (OnceCell::<Tables>::new(), Vec::new(), BTreeSet::new());
+    for (query, left) in stranded {
+        let mut names = query.tables.clone();
+        if let Some(list) = list_tables.filter(|_| names.is_empty()) {
+            let replica = left.stranded.first().and_then(|range| range.replicas.first());
+            match known.get_or_init(|| list(replica)) {
+                Ok(tables) => {
+                    let own = tables.iter().filter(|table| table.keyspace == query.keyspace);
+                    names.extend(own.map(|table| table.name.clone()));
+                }
+                Err(why) => node.warn(&format!("cannot check each table's ranges: {why}")),
+            }
+        }
+        if names.is_empty() || !is_each_repaired(node.host(), &query, names)? {
+            keyspaces.push(query.keyspace);
+            retry.extend(left.retry);
+        }
+    }
+    if keyspaces.is_empty() {
+        return Ok(());
+    }
+    keyspaces.dedup();
+    Err(stranded_failure(&node.context().job, &keyspaces, &retry))
+}
+
+fn is_each_repaired(
+    host: &impl Repairs,
+    query: &RepairQuery,
+    tables: Vec<String>,
+) -> Result<bool, Failure> {
+    for table in tables {
+        let left = host.remaining(&RepairQuery { tables: vec![table], ..query.clone() })?;
+        if !left.stranded.is_empty() || !left.ranges.is_empty() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn summary(repaired: &[String], had_work: bool) -> Outcome {

@@ -5,6 +5,7 @@ use crate::{
     repairer::{RunPart, SegmentRepairer},
     rounds, segments,
     survey::{Survey, plain_work},
+    table_facts::TableFacts,
 };
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_membership::{nodes, repair::down_replicas};
@@ -231,10 +232,11 @@ fn repair(
     if ring.has_left && is_whole_node {
         return Err(Failure::new("refused", "the node has left the ring"));
     }
+    let list_tables = |member: Option<&String>| TableFacts::new(node, false).all_on(member);
     if ring.has_left {
         // The node cannot repair any more, but has to fail if nobody takes its ranges over.
         let work = selected.iter().map(|it| plain_work(&it.name, &[], scope)).collect();
-        rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {})?;
+        rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {}, Some(&list_tables))?;
         return Ok(Outcome::skipped("the node has left the ring, and others have its ranges"));
     }
     let survey = Survey::new(node, scope, selected);
@@ -250,7 +252,13 @@ fn repair(
     if is_retry {
         survey.expire_segments(&mut work);
     }
-    rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|work| survey.expire_segments(work))
+    rounds::repair_remaining(
+        repairer,
+        work,
+        RunPart::WHOLE,
+        &|work| survey.expire_segments(work),
+        Some(&list_tables),
+    )
 }
 
 pub(crate) fn check_no_other_repair<H: Host + Nodetool>(

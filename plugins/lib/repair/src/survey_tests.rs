@@ -135,7 +135,18 @@ fn retry_groups_tables_by_what_they_have_left() {
 fn moved_ranges_count_in_the_groups_of_another_node() {
     let moved = json!({"ranges": [], "stranded": one_range()});
     let groups = [nothing_left(), vec![json_reply("repairs remaining shop", moved)]].concat();
-    assert_eq!(grouped(1, &[groups, vec![nothing_left(); 4].concat()]).repaired(), []);
+    assert_eq!(grouped(1, &[groups, vec![nothing_left(); 3].concat()]).repaired(), []);
+}
+
+#[test]
+fn node_without_groups_asks_each_table_for_moved_ranges() {
+    let moved = vec![json_reply("repairs remaining shop", json!({"stranded": one_range()}))];
+    for (last, is_repaired) in [(nothing_left(), true), (moved.clone(), false)] {
+        let calls = [sizes(1, 1), moved.clone(), schema(), vec![nothing_left(); 3].concat(), last];
+        let (end, host) = repair(json!({"segments": null}), &calls);
+        assert_eq!(end.is_ok(), is_repaired, "{end:?}");
+        assert_eq!(host.repair_queries()[4].tables, ["by_day"]);
+    }
 }
 
 #[test]

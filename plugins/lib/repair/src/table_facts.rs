@@ -117,9 +117,18 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
 
     /// Returns all tables and views, as CQL shows them.
     pub(crate) fn schema(&self) -> Result<&[Table], Failure> {
+        self.schema.get_or_init(|| self.schema_on(None)).as_deref().map_err(Failure::clone)
+    }
+
+    /// Like [`Self::all`], but first asks this member, since the run's node may have left the ring.
+    pub(crate) fn all_on(&self, member: Option<&String>) -> Tables {
+        self.schema_on(member).or_else(|_| self.all().map(Vec::from))
+    }
+
+    fn schema_on(&self, node: Option<&String>) -> Tables {
         let read = |column: &str, source: &str| -> Tables {
             let columns = format!("keyspace_name, {column}, compaction, gc_grace_seconds");
-            let found = self.query(&format!("SELECT {columns} FROM {source}"), None)?;
+            let found = self.query(&format!("SELECT {columns} FROM {source}"), node)?;
             let tables = found.rows.iter().map(|row| {
                 let [keyspace, name, compaction, grace] = &row[..] else { return None };
                 let class = compaction["class"].as_str();
@@ -133,11 +142,8 @@ impl<'a, H: Host + Cql + Script> TableFacts<'a, H> {
             });
             tables.collect::<Option<_>>().ok_or_else(|| unreadable(source))
         };
-        let both = || {
-            let tables = read("table_name", "system_schema.tables")?;
-            Ok([tables, read("view_name", "system_schema.views")?].concat())
-        };
-        self.schema.get_or_init(both).as_deref().map_err(Failure::clone)
+        let tables = read("table_name", "system_schema.tables")?;
+        Ok([tables, read("view_name", "system_schema.views")?].concat())
     }
 
     fn stats(&self) -> Result<&[Table], Failure> {

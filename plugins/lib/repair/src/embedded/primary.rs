@@ -67,7 +67,8 @@ pub fn primary_ranges_of(
     }
     segment_limit::apply(node, &mut work, MAX_SEGMENTS);
     let work = work.into_iter().map(|(work, _)| work).collect();
-    rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {})
+    let list_tables = |_: Option<&String>| own_sizes(node, true);
+    rounds::repair_remaining(repairer, work, RunPart::WHOLE, &|_| {}, Some(&list_tables))
 }
 
 /// Repairs the node's primary ranges in one keyspace, without running a script. Unlike
@@ -84,7 +85,7 @@ pub fn primary_ranges<H: Host + Nodetool + Repairs + Replicas + Tunables>(
     let repairer = SegmentRepairer::new(node, &scope, host.ring(false)?.id);
     let mut work = part_work(node, keyspace, &scope, &DataSizes::default(), part)?;
     work.query.since_ms = host.now_ms();
-    rounds::repair_remaining(repairer, vec![work], part, &|_| {}).map(drop)
+    rounds::repair_remaining(repairer, vec![work], part, &|_| {}, None).map(drop)
 }
 
 fn primary_work(
@@ -147,6 +148,7 @@ impl<'a, H: SegmentHost + PeerScript> PrimaryRepair<'a, H> {
             true => self.began_ms,
             false => start_time::recall(node, pass, self.began_ms)?,
         };
-        rounds::repair_remaining(repairer, vec![work], part, &|_| {}).map(drop)
+        let list_tables = |_: Option<&String>| own_sizes(node, true);
+        rounds::repair_remaining(repairer, vec![work], part, &|_| {}, Some(&list_tables)).map(drop)
     }
 }

@@ -143,7 +143,7 @@ impl<'a, H: SegmentHost> NodeRepair<'a, H> {
         all.iter_mut().for_each(|work| work.query.since_ms = since_ms);
         let repairer = SegmentRepairer::new(node, &scope, ring);
         let repairer = if self.has_claims { repairer } else { repairer.without_claims() };
-        rounds::repair_remaining(repairer, all, RunPart::WHOLE, &|_| {})?;
+        rounds::repair_remaining(repairer, all, RunPart::WHOLE, &|_| {}, None)?;
         Ok(repair::summarize(node, &unrepaired))
     }
 
