@@ -1,5 +1,6 @@
-//! The refusals of a roll-back that depend on the store.
-use crate::restores::site_with_backup;
+//! The parts of a roll-back that depend on the store.
+use crate::{restores::site_with_backup, site::Site};
+use quorate_sdk::{Node, NodeFacts, Outcome, RunContext, testing::facts};
 use serde_json::json;
 
 #[test]
@@ -22,4 +23,55 @@ fn roll_back_refuses_lost_rows_and_another_replication() {
         sha256sum placement.txt >>SHA256SUMS"#);
     assert_refused(true, "does not have the replication");
     assert!(!site.sh("cat sent").contains("TRUNCATE"));
+}
+
+/// The backup has only the other node of the ring.
+#[test]
+#[ignore = "needs rclone"]
+fn absent_node_loads_nothing_and_is_repaired() {
+    let site = Site::new();
+    site.sh("echo 'CREATE TABLE shop.carts (id int PRIMARY KEY);' >d1/shop/carts-01/schema.cql");
+    let other = NodeFacts { key: "n2".into(), address: "192.0.2.2".into(), ..facts("UN") };
+    site.sh(&format!("echo '{}' >topology", json!([facts("UN"), other])));
+    site.sh(r"mv info own; printf 'ID : b\nToken : 3\n' >info");
+    for stage in ["begin", "snapshot", "upload"] {
+        let (usual, args) = site.node("0", stage, &json!({}));
+        let targets = Some(vec![other.key.clone()]);
+        let context = RunContext { target_count: 1, targets, ..usual.context().clone() };
+        command_backup::run(&Node::new(&site.machine, other.clone(), context), &args).unwrap();
+    }
+    site.sh(r#"mv own info
+        echo 'exit 0' | tee cql before-no-repair before-no-streams before-schema-agreed
+        printf 'Keyspace: shop\n\t\tTable: carts\n' >stats
+        printf '\t\t%s count: 0\n' 'Local write' 'Memtable cell' SSTable >>stats
+        printf '#!/bin/sh\ncat "$HOME/stats"\n' >'bin/{quorate:nodetool}'; chmod +x bin/*"#);
+    let run = |stage: &str, target_index, accepts: bool| {
+        let given = json!({"tag": "backup-0", "roll-back": true, "table": ["shop"],
+            "accept-incomplete": accepts});
+        let (usual, args) = site.node("job", stage, &given);
+        let context = RunContext { target_index, ..usual.context().clone() };
+        command_restore::run(&Node::new(&site.machine, usual.facts().clone(), context), &args)
+    };
+    let refusal = run("check", 1, false).unwrap_err().message;
+    assert!(refusal.contains("no finished part") && refusal.contains("--accept-incomplete"));
+    for stage in ["check", "download"] {
+        run(stage, 1, true).unwrap();
+    }
+
+    // Only the first node judges the loss. The keyspace has one replica.
+    site.sh("rm topology");
+    let refusal = run("tables", 0, true).unwrap_err().message;
+    assert!(
+        refusal.contains("192.0.2.1") && refusal.contains("Nothing was truncated"),
+        "{refusal}"
+    );
+
+    for stage in ["tables", "snapshot"] {
+        run(stage, 1, true).unwrap();
+    }
+    site.sh("rm d?/shop/*/nb-*; echo true >value-truncate");
+    assert_eq!(run("load", 1, true), Ok(Outcome::done("tables loaded: 0")));
+    assert_eq!(site.sh("cat d[12]/shop/*/snapshots/before-restore-job/*Data.db"), "one\ntwo");
+    // The stage `repair` takes its tables from this value.
+    assert_eq!(site.sh("test ! -e loaded; cat value-load"), r#"["shop.carts"]"#);
 }
