@@ -3,6 +3,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod default_role;
 mod incomplete;
 mod logins;
 mod pairing;

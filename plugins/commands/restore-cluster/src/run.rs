@@ -1,5 +1,6 @@
 //! Each stage's run.
 use crate::{
+    default_role,
     incomplete::{OldNode, assess},
     logins::login_problem,
     repair::repair_damage,
@@ -35,6 +36,7 @@ enum RestoreStage {
     Join,
     Seeds,
     Repair,
+    Logins,
     Open,
     Verify,
 }
@@ -76,6 +78,13 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups + Results + SegmentHost>(
             "a host was skipped, so other nodes own its tokens without its rows: start over",
         )),
         RestoreStage::Open => restored::open(node, args).map(|()| Outcome::done("serves clients")),
+        RestoreStage::Logins => {
+            if node.refresh().is_ok_and(|facts| default_role::works_with_delay(&facts)) {
+                return Ok(Outcome::done("needs no restart"));
+            }
+            default_role::stop(node, args, &prepare::find_installation(node, args)?)?;
+            start(node, args)
+        }
         RestoreStage::First | RestoreStage::Join => start(node, args),
         RestoreStage::Match | RestoreStage::Download | RestoreStage::Verify => {
             let backup = store.find(&tag()?)?;
@@ -109,7 +118,12 @@ fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
         RestoreStage::First => Condition::Mode { is: "NORMAL".into() },
         _ => Condition::Healthy {},
     };
-    restored::start(node, args, &own, &goal)?;
+    let launch = || restored::start(node, args, &own, &goal);
+    if args.flag("no-auth")? || node.stage::<RestoreStage>()? == RestoreStage::Logins {
+        launch()?;
+    } else {
+        default_role::start_without(node, &own.paths.conf_dir, launch)?;
+    }
     Ok(Outcome::done("started, closed to clients"))
 }
 
@@ -212,7 +226,7 @@ impl<H: BootstrapHost + Cql + Results> HostRestore<'_, H> {
         if self.args.flag("no-auth")? {
             return Ok(());
         }
-        // A first node that holds no role of the backup creates the default one (CASSANDRA-12525).
+        // The backup may have this login, or may have lost all roles.
         let login = CqlLogin { user: "cassandra".into(), password: DEFAULT_PASSWORD.into() };
         let options = CqlOptions { login: Some(login), ..CqlOptions::default() };
         match node.host().query("SELECT key FROM system.local", &options) {

@@ -44,8 +44,10 @@ pub fn manifest() -> Manifest {
         machines::new_machines_flag(),
     ]);
     arguments.extend(prepare::arguments());
-    let own =
-        ["match", "assess", "download", "reassess", "first", "seeds", "repair", "open", "verify"];
+    let own = [
+        "match", "assess", "download", "reassess", "first", "seeds", "repair", "logins", "open",
+        "verify",
+    ];
     let shared = [machines::CREATE, LATEST_STAGE, "check", "install", "configure"];
     let summary = "Restore a whole cluster onto empty hosts";
     Manifest {
@@ -149,6 +151,11 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             ..closed("repair", "Repair what the backup lacked, closed to clients", &hosts)
         },
         Stage {
+            // A node cannot start while all seeds are down.
+            max_concurrency: Some(1),
+            ..closed("logins", "Restart nodes before 4.1, so that roles can be changed", &hosts)
+        },
+        Stage {
             if_stopped: Some("some nodes may serve no clients: continue the job".into()),
             ..closed("open", "Open the nodes to clients", &hosts)
         },
@@ -165,5 +172,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     stages.retain(|stage| {
         hosts.len() != 1 || !["join", "seeds", "repair"].contains(&stage.name.as_str())
     });
+    if args.flag("no-auth")? {
+        stages.retain(|stage| stage.name != "logins");
+    }
     Ok(PlanDocument { stages })
 }
