@@ -131,6 +131,7 @@ impl WasmCommand {
         store.data_mut().blocks = blocks;
         store.data_mut().result = buffer;
         store.data_mut().is_dry_run_stage = is_dry_run_stage;
+        store.data_mut().gets_output_start = !self.manifest.jmx_operations.is_empty();
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();
         let blocks = store.data_mut().blocks.take();

@@ -49,6 +49,9 @@ pub(crate) enum GuestPurpose {
 pub(crate) struct GuestState {
     /// The manifest promises that the stage changes nothing.
     pub(crate) is_dry_run_stage: bool,
+    /// An action's error also has the start of a long output, where nodetool names its repair.
+    /// Other plugins get the released text, on which their replays depend.
+    pub(crate) gets_output_start: bool,
     wasi: WasiCtx,
     table: ResourceTable,
     purpose: GuestPurpose,
@@ -94,6 +97,7 @@ pub(crate) fn new_store(
         cpu_ticks: 0,
         actions: 0,
         is_dry_run_stage: false,
+        gets_output_start: false,
         pauses: 0,
         requested_bytes: 0,
         memory: MemoryLimiter::new(limits.memory_bytes, instance_bytes),

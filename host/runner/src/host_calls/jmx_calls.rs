@@ -17,6 +17,8 @@ use std::time::Duration;
 
 /// The time limit of a read that sets none.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;
+/// After this time, a read no longer shows whose repairs would be ended.
+const MAX_READ_AGE_MS: u64 = 60_000;
 
 /// Makes a call, and journals its result.
 pub(super) async fn run(
@@ -62,6 +64,12 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
     })?;
     let own = access.locator.target(access.node).key.0;
     let (node, host) = peers.locate_member(call.options.node.as_ref().unwrap_or(&own)).await?;
+    if call.request == JmxRequest::Invoke(JmxOperation::TerminateRepairs)
+        && access.state.has_jmx_answer_before(access.clock.now().saturating_sub(MAX_READ_AGE_MS))
+    {
+        let why = "the last read over JMX is too old, so another repair may have begun";
+        return Err(call_error("refused", why.into()));
+    }
     let is_change = call.request.is_change();
     if is_change {
         peers.journal(CallRequest::JmxIntent(call.clone()), CallAnswer::JmxIntent).await?;
@@ -85,7 +93,9 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
         true => lost(call, "the time limit passed"),
         false => CallError::TimedOut(limit_ms),
     };
-    Ok(answer.map_err(timed_out)??.limited()?)
+    let answer = answer.map_err(timed_out)??.limited()?;
+    access.state.note_jmx_answer(access.clock.now());
+    Ok(answer)
 }
 
 async fn invoke(

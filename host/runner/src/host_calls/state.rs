@@ -113,6 +113,8 @@ struct RunProgress {
     contact: Contact,
     /// A CQL or JMX change may have been sent. That is no [`Contact`]: it has passed no fence.
     has_sent_change: bool,
+    /// When JMX last answered the run. A replayed answer has the time 0.
+    jmx_answered_at: Option<u64>,
     admission: Admission,
     /// The run last continued without the guard, because Cassandra was found down.
     was_found_down: bool,
@@ -160,6 +162,7 @@ impl RunState {
         Self(Mutex::new(RunProgress {
             contact: Contact::Untouched,
             has_sent_change: false,
+            jmx_answered_at: None,
             admission: Admission::Granted { suspends },
             was_found_down: false,
             service: ServicePhase::Running,
@@ -196,6 +199,8 @@ impl RunState {
             false => boot_before.map_or(Contact::Untouched, Contact::Possible),
         };
         run.has_sent_change = calls.iter().flat_map(|call| &call.answer).any(CallAnswer::is_intent);
+        let is_jmx = |call: &PastCall| matches!(call.answer, Some(CallAnswer::Jmx(_)));
+        run.jmx_answered_at = calls.iter().any(is_jmx).then_some(0);
         run.admission = Admission::Required;
     }
 
@@ -203,6 +208,16 @@ impl RunState {
     pub(super) fn touch(&self) {
         let mut run = self.lock();
         run.contact = Contact::Touched { boot_before: run.boot_before().cloned() };
+    }
+
+    /// Notes that JMX has answered.
+    pub(super) fn note_jmx_answer(&self, now: u64) {
+        self.lock().jmx_answered_at = Some(now);
+    }
+
+    /// Returns `true` if the run's last answer from JMX came at or before this time.
+    pub(super) fn has_jmx_answer_before(&self, time: u64) -> bool {
+        self.lock().jmx_answered_at.is_some_and(|at| at <= time)
     }
 
     /// Notes that the intent of a CQL or JMX change is journalled.

@@ -18,15 +18,22 @@ fn read(attributes: &[&str]) -> JmxRequest {
 
 /// Returns a job whose first node sends the request to the second, and the answer of each run.
 fn job(request: JmxRequest) -> (RunnerEnv, Answers) {
-    let call = JmxCall::new(request, r#"{"node": "10.0.0.2", "timeout-ms": 500}"#).unwrap();
+    job_of([request])
+}
+
+fn job_of<const N: usize>(requests: [JmxRequest; N]) -> (RunnerEnv, Answers) {
+    let options = r#"{"node": "10.0.0.2", "timeout-ms": 500}"#;
+    let planned = requests.map(|request| JmxCall::new(request, options).unwrap());
     let answers = Answers::default();
     let seen = answers.clone();
     let run = command(move |input, calls| {
-        let (call, seen) = (call.clone(), seen.clone());
+        let (planned, seen) = (planned.clone(), seen.clone());
         Box::pin(async move {
             if input.node.address.ends_with(".1") {
-                let answer = calls.jmx(call).await;
-                seen.lock().unwrap().push(json!(answer));
+                for call in planned {
+                    let answer = calls.jmx(call).await;
+                    seen.lock().unwrap().push(json!(answer));
+                }
             }
             Outcome::Done(String::new())
         })
@@ -94,6 +101,19 @@ async fn interrupted_operation_is_lost_and_never_sent_again() {
         assert!(answers.lock().unwrap().pop().unwrap()["Err"]["lost"].is_string());
     }
     assert_eq!(*cluster.bean_reads.lock().unwrap(), ["10.0.0.2 terminate-repairs"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replayed_read_ends_no_repair() {
+    let (mut env, answers) =
+        job_of([read(&["InputArguments"]), JmxRequest::Invoke(JmxOperation::TerminateRepairs)]);
+    let cluster = CheapCluster::install(&mut env);
+    env.drive().await.unwrap();
+    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 2);
+    crash_after(&mut env, "InputArguments");
+    env.drive().await.unwrap();
+    assert!(answers.lock().unwrap().pop().unwrap().to_string().contains("too old"));
+    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 2);
 }
 
 #[tokio::test(start_paused = true)]

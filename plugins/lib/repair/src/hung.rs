@@ -25,7 +25,7 @@ fn refusal(why: impl Into<String>) -> Failure {
     Failure::new("refused", why.into())
 }
 
-/// Returns the pool that the first line of nodetool's output names. A long output has lost it.
+/// Returns the pool that the first line of nodetool's output names.
 fn named_pool(output: &str) -> Option<String> {
     let (_, rest) = output.split_once("Starting repair command #")?;
     rest.split_once([' ', ',']).map(|(number, _)| format!("Repair#{number}"))
@@ -36,13 +36,13 @@ pub(crate) struct OwnRepair(String);
 
 impl OwnRepair {
     /// Finds the only repair that the node coordinates, if nodetool has printed its number.
-    /// nodetool can also hang before or after its repair. `output` is the end of what it printed.
+    /// nodetool can also hang before or after its repair. `output` is what it printed.
     pub(crate) fn find(node: &Node<impl Host>, output: &str) -> Result<Self, Failure> {
         let named = named_pool(output);
         match pools(BeanReader::own(node)).as_deref() {
             Some([only]) if named.as_ref() == Some(only) => Ok(Self(only.clone())),
             Some([_]) if named.is_none() => {
-                Err(refusal("nodetool's last output does not show which repair it began"))
+                Err(refusal("nodetool's output does not show which repair it began"))
             }
             Some([]) => Err(refusal("the node coordinates no repair")),
             Some(_) => Err(refusal("another repair runs on this node")),

@@ -174,7 +174,8 @@ impl GuestState {
         };
         self.action_flags = flag_names(&work.kind);
         let outcome = calls.run_action(work).await;
-        Ok(outcome.map(type_conversion::finished).map_err(type_conversion::call_error))
+        let convert = |error| type_conversion::action_error(error, self.gets_output_start);
+        Ok(outcome.map(type_conversion::finished).map_err(convert))
     }
 }
 

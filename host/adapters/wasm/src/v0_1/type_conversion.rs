@@ -12,6 +12,8 @@ use quorate_ports::{
 
 /// The maximum number of characters from the end of a stream that an error carries.
 const MAX_TAIL_CHARS: usize = 4_000;
+/// The same from its start, for the plugins that get it.
+const MAX_START_CHARS: usize = 1_000;
 
 /// Parses a condition to wait for.
 ///
@@ -227,9 +229,14 @@ fn invalid(why: impl Into<String>) -> CallError {
 /// Converts an error for a component. A replay must get the same text, and the component may pass
 /// it to a program. So do not change these texts without raising `STUBS_VERSION`.
 pub(super) fn call_error(error: CallError) -> types::Error {
+    action_error(error, false)
+}
+
+/// Like [`call_error`], but can keep the start of a long standard output.
+pub(super) fn action_error(error: CallError, has_start: bool) -> types::Error {
     let (code, message, mut extra) = error_parts(&error);
     if let CallError::WithOutput { stdout, stderr, .. } = &error {
-        (extra.stdout, extra.stderr) = (tail_text(stdout), tail_text(stderr));
+        (extra.stdout, extra.stderr) = (tail_text(stdout, has_start), tail_text(stderr, false));
     }
     let extra = match extra == ErrorExtra::default() {
         true => String::new(),
@@ -269,12 +276,14 @@ fn error_parts(given: &CallError) -> (String, String, ErrorExtra) {
     (code.into(), message, ErrorExtra::default())
 }
 
-/// The end of a stream, as text.
-fn tail_text(stream: &CapturedOutput) -> String {
+/// The end of a stream, as text, and with `has_start` also its start.
+fn tail_text(stream: &CapturedOutput, has_start: bool) -> String {
     let bytes = [stream.head.as_slice(), &stream.tail].concat();
     let text = String::from_utf8_lossy(&bytes);
     let skipped = text.chars().count().saturating_sub(MAX_TAIL_CHARS);
-    text.chars().skip(skipped).collect()
+    let kept = if has_start { skipped.min(MAX_START_CHARS) } else { 0 };
+    let gap = if has_start && kept < skipped { "\n…\n" } else { "" };
+    text.chars().take(kept).chain(gap.chars()).chain(text.chars().skip(skipped)).collect()
 }
 
 fn output(captured: CapturedOutput) -> types::Output {
@@ -377,6 +386,17 @@ mod tests {
         ] {
             let CallError::Invalid(why) = request.unwrap_err() else { panic!("{what}") };
             assert!(why.contains(what), "{why}");
+        }
+    }
+
+    #[test]
+    fn long_output_keeps_its_start_only_on_request() {
+        let head = format!("first{}last", "x".repeat(9_000)).into_bytes();
+        let output = CapturedOutput { total_bytes: head.len() as u64, head, tail: Vec::new() };
+        for has_start in [false, true] {
+            let text = tail_text(&output, has_start);
+            assert_eq!(text.starts_with("first"), has_start);
+            assert!(text.ends_with("last") && text.len() < 5_100);
         }
     }
 
