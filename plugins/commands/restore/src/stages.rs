@@ -84,7 +84,7 @@ pub fn manifest() -> Manifest {
         )),
         of_refusal(Argument {
             needs_approval: true,
-            ..argument("other-ring", Flag, "Continue even if nodes joined or left since the backup")
+            ..argument("other-ring", Flag, "Continue although nodes may have joined or left since")
         }),
         argument("from-cluster", Text, "Accept a backup from the cluster with this name")
             .with_value_name("NAME"),
