@@ -209,12 +209,19 @@ export type BackupChange =
 /** The answer of `backups.context`. */
 export type BackupContext = {
   /**
+   * The `created-ms` of the newest damaged backup, as reported by the last drill that found
+   * damage. The store may not know of it, so a purge should keep the backups up to that one.
+   */
+  damagedInDrill?: number;
+  /**
    * A server runs the job. The command should then remove a ring's last complete backup only
    * if an argument with `needs-approval` allows that.
    */
   hasApprovals?: boolean;
   /** The `node` of the last drill that passed, so that the next can take another. */
   lastDrilled?: string;
+  /** The `tag` of the last drill that passed, unless a drill has found damage since. */
+  passedInDrill?: string;
   /** The `replication` map of each keyspace that is not local to a node, as in CQL. */
   replication?: Record<string, Record<string, string>>;
   /** The job's ring, without an id. */

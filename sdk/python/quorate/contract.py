@@ -230,11 +230,16 @@ RingRecord = TypedDict("RingRecord", {
 
 # The answer of `backups.context`.
 BackupContext = TypedDict("BackupContext", {
+    # The `created-ms` of the newest damaged backup, as reported by the last drill that found
+    # damage. The store may not know of it, so a purge should keep the backups up to that one.
+    "damaged-in-drill": int | None,
     # A server runs the job. The command should then remove a ring's last complete backup only
     # if an argument with `needs-approval` allows that.
     "has-approvals": bool,
     # The `node` of the last drill that passed, so that the next can take another.
     "last-drilled": str | None,
+    # The `tag` of the last drill that passed, unless a drill has found damage since.
+    "passed-in-drill": str | None,
     # The `replication` map of each keyspace that is not local to a node, as in CQL.
     "replication": dict[str, dict[str, str]],
     # The job's ring, without an id.

@@ -258,12 +258,19 @@ const BackupChangeRemoved = "removed"
 
 // The answer of `backups.context`.
 type BackupContext struct {
+	// The `created-ms` of the newest damaged backup, as reported by the last drill that found
+	// damage. The store may not know of it, so a purge should keep the backups up to that one.
+	DamagedInDrill *int64 `json:"damaged-in-drill,omitzero"`
+
 	// A server runs the job. The command should then remove a ring's last complete backup only
 	// if an argument with `needs-approval` allows that.
 	HasApprovals bool `json:"has-approvals,omitzero"`
 
 	// The `node` of the last drill that passed, so that the next can take another.
 	LastDrilled string `json:"last-drilled,omitzero"`
+
+	// The `tag` of the last drill that passed, unless a drill has found damage since.
+	PassedInDrill string `json:"passed-in-drill,omitzero"`
 
 	// The `replication` map of each keyspace that is not local to a node, as in CQL.
 	Replication map[string]map[string]string `json:"replication,omitzero"`
