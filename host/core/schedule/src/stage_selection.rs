@@ -78,10 +78,11 @@ impl Policy {
     }
 
     /// Returns `true` if the job may find the node outside the ring: it changes the node's
-    /// membership, or it has no ring and runs on listed hosts.
+    /// membership, or it runs on listed hosts that never join, with or without a ring.
     pub fn expects_outside(&self, topology: &Topology, node: NodeId) -> bool {
+        let is_spare = topology.new_hosts.contains(&node) && self.changes().next().is_none();
         self.changes_membership_of(node)
-            || self.cluster_change().is_none() && topology.ids().next().is_none()
+            || self.cluster_change().is_none() && (is_spare || topology.ids().next().is_none())
     }
 
     /// Returns the targets that the stage after `before` selects.

@@ -209,6 +209,14 @@ fn creation(absent: &[usize], needs_lease: bool) -> World {
     world
 }
 
+/// A drill reads the ring, but runs outside it.
+#[test]
+fn stage_runs_on_a_host_that_never_joins() {
+    let mut world = started(ring(), light("drill", &[5]));
+    assert_eq!(world.start_order(), [5]);
+    assert_eq!(finish(&mut world, 5), Some(JobEnd::Completed));
+}
+
 #[test]
 fn new_cluster_grows_from_its_first_node() {
     let mut world = creation(&[1], false);
