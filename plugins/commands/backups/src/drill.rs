@@ -7,25 +7,12 @@ use quorate_lifecycle::{Line, Paths, Release};
 use quorate_membership::text::bytes;
 use quorate_node_data::{Transfer, answer, step};
 use quorate_sdk::{
-    Args, Argument,
-    ArgumentKind::{Flag, Text},
-    ArgumentRole, BackupReport, Backups, Call, Failure, Files, Host, Node, Outcome, PlanContext,
-    Script, Select, Stage, argument,
+    Args, BackupReport, Backups, Call, Failure, Files, Host, Node, Outcome, PlanContext, Script,
+    Select, Stage,
 };
 use std::net::IpAddr;
 
 const SCRIPT: &str = include_str!("drill.sh");
-
-pub(crate) fn arguments() -> [Argument; 3] {
-    let query = argument("query", Text, "drill: also run this on the restored rows");
-    [
-        argument("from", Text, "drill: restore this node's part (default: the next in turn)")
-            .with_value_name("ADDRESS")
-            .with_role(ArgumentRole::Identifier),
-        Argument { repeated: true, ..query.with_value_name("SELECT") },
-        argument("require-rows", Flag, "drill: fail if a --query finds no rows"),
-    ]
-}
 
 /// Checks the drill's arguments, and returns its only stage.
 pub(crate) fn stage(context: &PlanContext) -> Result<Stage, Failure> {

@@ -72,8 +72,18 @@ pub(crate) fn arguments() -> Vec<Argument> {
         argument("json", Flag, "Print JSON; the same as --output json")
             .with_role(ArgumentRole::JsonOutput),
     ];
-    [first, crate::drill::arguments().into(), Retention::arguments("purge", &["tag"]), last]
-        .concat()
+    [first, drill_arguments().into(), Retention::arguments("purge", &["tag"]), last].concat()
+}
+
+fn drill_arguments() -> [Argument; 3] {
+    let query = argument("query", Text, "drill: also run this on the restored rows");
+    [
+        argument("from", Text, "drill: restore this node's part (default: the next in turn)")
+            .with_value_name("ADDRESS")
+            .with_role(ArgumentRole::Identifier),
+        Argument { repeated: true, ..query.with_value_name("SELECT") },
+        argument("require-rows", Flag, "drill: fail if a --query finds no rows"),
+    ]
 }
 
 pub(crate) enum Action<'a> {
