@@ -28,7 +28,7 @@ MIB = 2**20
 RECORD = struct.Struct("=BB14xII24x16s")
 FORKED_ONLY = 1
 JVMS = ["nodetool", "sstableloader", "java"]
-# The snapshot's guard runs below this program. It polls, so it costs by the job's duration on this machine.
+# The snapshot's guard runs below this program. It polls, so its cost follows the job's duration.
 GUARD = "flock"
 
 

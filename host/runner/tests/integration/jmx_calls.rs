@@ -105,15 +105,16 @@ async fn interrupted_operation_is_lost_and_never_sent_again() {
 
 #[tokio::test(start_paused = true)]
 async fn replayed_read_ends_no_repair() {
-    let (mut env, answers) =
-        job_of([read(&["InputArguments"]), JmxRequest::Invoke(JmxOperation::TerminateRepairs)]);
+    let terminate = || JmxRequest::Invoke(JmxOperation::TerminateRepairs);
+    // A run that has changed nothing would start over, and read again.
+    let (mut env, answers) = job_of([terminate(), read(&["InputArguments"]), terminate()]);
     let cluster = CheapCluster::install(&mut env);
     env.drive().await.unwrap();
-    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 2);
+    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 3);
     crash_after(&mut env, "InputArguments");
     env.drive().await.unwrap();
     assert!(answers.lock().unwrap().pop().unwrap().to_string().contains("too old"));
-    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 2);
+    assert_eq!(cluster.bean_reads.lock().unwrap().len(), 3);
 }
 
 #[tokio::test(start_paused = true)]
