@@ -62,8 +62,9 @@ class BackupCommands:
         self.job("restore", *self.access(), "--tag", tag, "--keyspace-name", keyspace, "--yes-through", "load")
 
     def restore_by_streaming(self, tag: str, roles: bool) -> None:
-        with_roles = ("--roles",) if roles else ()
-        self.job("restore", *self.access(), "--tag", tag, "--stream", *with_roles, "--yes-through", "load")
+        """Uses a program: sjk with the roles, else sstableloader. The ledger tests quorate's own call."""
+        flags = ("--roles", "--jmx", "off") if roles else ("--loader", "sstableloader")
+        self.job("restore", *self.access(), "--tag", tag, "--stream", *flags, "--yes-through", "load")
 
     def restore_node(self, tag: str, node: Node, repairs: bool = False) -> None:
         """Like Medusa's, the restore has no repair unless it is asked for."""

@@ -23,7 +23,7 @@ def spare_host(commands: BackupCommands) -> Node:
     for jar in cluster.installation.jars:
         if not jar.name.startswith("cassandra-all-"):
             (host.directory / "lib" / jar.name).symlink_to(jar)
-    (host.directory / "data").mkdir()
+    (host.directory / "data").mkdir(exist_ok=True)
     host.yaml.write_text(f"{host.yaml.read_text()}data_file_directories:\n  - {host.directory}/data\n")
     commands.store.equip(host)
     return host

@@ -123,9 +123,9 @@ class Store:
         conf.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(self.rclone_conf, conf)
 
-    def rclone(self, *args: str, content: bytes = b"") -> bytes:
+    def rclone(self, *args: str, content: bytes = b"", env: dict[str, str] | None = None) -> bytes:
         words = [self.programs / "rclone", "--config", self.rclone_conf, *args]
-        answer = subprocess.run(words, check=False, input=content, env={}, capture_output=True, timeout=300)
+        answer = subprocess.run(words, check=False, input=content, env=env or {}, capture_output=True, timeout=300)
         if answer.returncode != 0:
             raise NodeFault(f"rclone {' '.join(args)}: {answer.stderr.decode().strip()[-500:]}")
         return answer.stdout

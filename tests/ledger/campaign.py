@@ -38,6 +38,7 @@ OPERATIONS: dict[str, type[Operation]] = {
     "remove-node": ring_operations.RemoveNode,
     "move-dc": ring_operations.MoveDataCenter,
     "restore": restore_operations.RestoreTables,
+    "roll-back": restore_operations.RollBack,
     "restore-stream": restore_operations.RestoreByStreaming,
     "restore-node": restore_operations.RestoreNode,
     "restore-node-late": restore_operations.RestoreNodeTooLate,

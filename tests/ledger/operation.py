@@ -87,6 +87,10 @@ class Operation:
         """Does what a failure of the job `words` asks for. Returns the next command, unless that is the printed one."""
         return None
 
+    def follows(self, words: list[str]) -> bool:
+        """Returns whether the operator runs this command, which the finished job has named."""
+        return True
+
     def clean_up(self) -> None:
         """Undoes what would be in the way of the next operation, after the check."""
 

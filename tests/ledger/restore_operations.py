@@ -9,12 +9,12 @@ import time
 from quorate import Running
 
 from tests.ledger.console import NAME
-from tests.ledger.model import roll_back
 from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation
 from tests.ledger.ring_operations import host_flags
 from tests.ledger.tables import GRACE_SECONDS, KEYSPACE, SINGLE_KEYSPACE
 
 KEYSPACES = (KEYSPACE, SINGLE_KEYSPACE)
+HAS_FINDINGS = 6
 
 
 class Restoring(Operation):
@@ -24,7 +24,7 @@ class Restoring(Operation):
         directory.mkdir(exist_ok=True)
         store, earlier = ["--store", f"file://{directory}"], bed.console.jobs()
         self.backup_began = time.time()
-        bed.console.succeed("backup", *store, "--bandwidth", "off", "--strategy", "all", "--stable", "0s")
+        bed.console.succeed("backup", *store, "--bandwidth", "off", "--transfers", "4", "--stable", "0s")
         self.backup_ended = time.time()
         (job,) = bed.console.jobs() - earlier
         bed.ledger.write_burst()
@@ -36,9 +36,7 @@ class Restoring(Operation):
         ledger.stop()
         for statement in statements:
             self.bed.execute(statement)
-        for table in ledger.tables:
-            for history in table.histories if table.keyspace in keyspaces else []:
-                roll_back(history, self.backup_began, self.backup_ended)
+        ledger.roll_back(keyspaces, self.backup_began, self.backup_ended)
         ledger.use_only_new_partitions()
         ledger.start()
 
@@ -47,7 +45,7 @@ class RestoreTables(Restoring):
     moments = (Moment.IMPORT,)
 
     def prepare(self) -> list[str]:
-        return ["restore", *self.back_up(), "--keyspace-name", KEYSPACE]
+        return ["restore", *self.back_up(), "--table", KEYSPACE]
 
     def on_pause(self, run: Running) -> None:
         logs = self.bed.console.succeed("logs", "last")
@@ -57,6 +55,25 @@ class RestoreTables(Restoring):
 
     def after_cancel(self, words: list[str]) -> list[str]:
         return [*words, "--yes-through", "load"]
+
+
+class RollBack(Restoring):
+    moments = (Moment.IMPORT, Moment.REPAIR)
+
+    def prepare(self) -> list[str]:
+        return ["restore", "--roll-back", *self.back_up(), "--table", KEYSPACE]
+
+    def on_pause(self, run: Running) -> None:
+        self.bed.ledger.stop()
+        self.bed.ledger.roll_back((KEYSPACE,), self.backup_began, self.backup_ended)
+
+    def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
+        """After a node's restart, the job cannot rule out writes, and asks for another roll-back."""
+        return words if run.process.returncode == HAS_FINDINGS else None
+
+    def follows(self, words: list[str]) -> bool:
+        """Leaves out the command that undoes the job."""
+        return words[0] != "restore"
 
 
 class RestoreByStreaming(Restoring):
@@ -79,7 +96,7 @@ class RestoreNode(Restoring):
         self.bed.lose(self.target)
         self.mover = self.target
         self.managed = self.joining = self.emptied = [self.target]
-        return ["restore-node", *backup, "--host", self.target.address, "--yes-through", "install"]
+        return ["restore-node", *backup, "--node", self.target.address, "--yes-through", "install"]
 
     def warns_of_stale_reads(self, plan: str) -> bool:
         """The plan's warning holds only if members have changed since the backup, and none has."""

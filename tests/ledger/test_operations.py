@@ -16,6 +16,7 @@ CASES = {
         scrub-delete/kill-mover/repair scrub-replace/cut/stream
         restore-node/kill-mover/repair restore-node/kill-quorate/start restore-node-late
         restore/kill-mover/import restore/kill-quorate/import
+        roll-back/kill-mover/import roll-back/kill-quorate/import
         restore-stream/restart-peer/stream restore-stream/kill-quorate/stream
         move-dc/restart-mover/rebuild move-dc/kill-quorate/leave
         restore-cluster/kill-mover/start restore-cluster/kill-quorate/start

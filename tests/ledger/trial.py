@@ -96,7 +96,7 @@ class Trial:
                 words = self.operation.on_failure(run, first_words) or console.next_command(run)
         run.check_no_fallback(INSTEAD_OF_JMX)
         say(f"exit 0: {' / '.join(closing_lines(run.lines))}")
-        return advised_commands(closing_lines(run.lines))
+        return list(filter(self.operation.follows, advised_commands(closing_lines(run.lines))))
 
     def cancel(self) -> None:
         """Cancels the interrupted job, and lets it end the work that it has begun, well or not."""

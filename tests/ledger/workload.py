@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from tests.ledger.model import Cells, Mismatch, Outcome, Write
+from tests.ledger.model import Cells, Mismatch, Outcome, Write, roll_back
 from tests.ledger.tables import Table
 from tests.support import native
 from tests.support.waits import repeating
@@ -184,6 +184,12 @@ class Ledger:
         with self.clients:
             self.start(rate)
             yield
+
+    def roll_back(self, names: tuple[str, ...], backup_began: float, backup_ended: float) -> None:
+        """Records that only a backup is left of these keyspaces and tables."""
+        for table in self.tables:
+            for history in table.histories if table.keyspace in names or table.name in names else []:
+                roll_back(history, backup_began, backup_ended)
 
     def use_only_new_partitions(self) -> None:
         """Keeps the clients off all present data, until the next check."""
