@@ -94,6 +94,10 @@ check_key() {
         [ "$own_check" != "${marker#* }" ] || return 0
     elif has_own_files || ! has_entry encrypted/; then
         return 0
+    else
+        # An emptied store may keep its directories. Every backup has a record at this depth.
+        run_rclone_if_found lsf -R --files-only --max-depth 2 "$crypt_path" >"$scratch/other-records"
+        [ -s "$scratch/other-records" ] || return 0
     fi
     fail "wrong key: the backups in this store are encrypted with another key than that of --encrypt-key-from"
 }

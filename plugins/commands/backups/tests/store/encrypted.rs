@@ -56,7 +56,9 @@ fn keys_are_told_apart_even_without_the_marker() {
         }
     }
     step(&site, Some(KEY), PREPARE).unwrap();
-    site.sh("grep ^key-check store/test/index; rm -r store/test; mkdir -p store/test/index");
+    site.sh("grep ^key-check store/test/index; find store/test -type f -delete");
+    step(&site, Some(OTHER_KEY), PREPARE).unwrap();
+    site.sh("rm -r store/test; mkdir -p store/test/index");
     assert_refused(&site, Some(KEY), PREPARE, "not encrypted");
 }
 
