@@ -18,7 +18,8 @@ const DECLARATIONS: [&str; 3] =
     ["# C* impact: none", "# C* impact: load", "# quorate: emergency stop"];
 
 /// The calls of `Node::script` without a declaration of their own, with one entry for each call.
-const UNDECLARED_CALLS: [(&str, &str); 11] = [
+const UNDECLARED_CALLS: [(&str, &str); 12] = [
+    ("commands/backups/src/drill.rs", "runs a script of another crate, which declares"),
     ("commands/reboot/src/machine.rs", "reboots; its other uses add their own declaration"),
     ("commands/run/src/logic.rs", "runs the operator's script"),
     ("commands/run/src/logic.rs", "runs the operator's script with an interpreter"),
