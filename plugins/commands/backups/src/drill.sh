@@ -242,6 +242,9 @@ run_drill() {
     compile_reader
     download_sstables
     check_data_files
+    # Otherwise the download's time left would stay on the board.
+    part_bytes=$(sum_column 2 "$scratch/part/objects.txt")
+    echo "quorate-progress: $part_bytes $part_bytes - Cassandra reads the tables; downloaded" >&2
     echo "starting Cassandra, and reading all tables" >&2
     run_cassandra $queries
 }
