@@ -27,7 +27,7 @@ pub(crate) struct NodetoolCallArgs {
     pub(crate) nodetool: Option<String>,
     /// Read nodes over JMX, without nodetool [default: auto]
     ///
-    /// Where JMX cannot be used, auto runs nodetool, and require fails. Changes use nodetool.
+    /// Where JMX cannot be used, auto runs nodetool, and require fails. Most changes use nodetool.
     #[arg(long, value_name = "HOW", value_parser = choice_parser(JmxMode::ALL, JmxMode::name))]
     pub(crate) jmx: Option<JmxMode>,
     /// JMX port [default: 7199; nodetool finds its own]
