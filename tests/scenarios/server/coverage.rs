@@ -43,6 +43,10 @@ async fn check_drill_alarm(server: &ServerEnv, store: &str) {
     let sim = &server.env.sim;
     let on_host = |address| format!("backups drill -c prod --store {store} --machine {address}");
     server.run(&on_host(sim.nodes()[0].address)).await.assert_stderr("needs a spare host");
+    // Without the first process, the account would seem unable to see a running Cassandra.
+    let first_process = sim.home(1).with_file_name("proc").join("1");
+    std::fs::create_dir_all(&first_process).unwrap();
+    std::fs::write(first_process.join("cmdline"), "init").unwrap();
     let drill = on_host(sim.spares()[0].address);
     let schedule = format!("schedule add drill --zone UTC --cron '0 0 2 7 *' -- {drill}");
     server.run(&schedule).await.code(0);

@@ -94,7 +94,7 @@ fn repair_is_ended_only_if_it_is_alone() {
 
 #[test]
 fn checks_from_before_a_long_interruption_are_refused() {
-    let host = Scripted::default();
+    let host = Scripted::new([]);
     check_age(&host, BEGIN_OF_2026 - 1000).unwrap();
     let failure = check_age(&host, BEGIN_OF_2026 - 3_600_000).unwrap_err();
     assert!(failure.message.contains("interrupted"));
