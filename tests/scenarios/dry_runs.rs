@@ -130,7 +130,7 @@ async fn checks_the_store_and_never_writes_to_it() {
     }
     let list = files.iter().find(|path| path.ends_with(format!("backup-{job}.txt"))).unwrap();
     fs::write(list, "damage").unwrap();
-    env.expect_line(&format!("{restore} --table shop"), 1, "is damaged").await;
+    env.expect_line(&format!("{restore} --table shop"), 1, "is missing or damaged").await;
     assert_eq!(files_below(&directory), files);
     env.shutdown_unharmed().await;
 }

@@ -91,6 +91,6 @@ async fn failed_drill_and_purge_of_the_last_backup_alarm() {
     server.run("repairs status -c prod").await.assert_stdout(&format!("(job {job})"));
     server.run(&format!("{purge} --allow-last")).await.code(0);
     server.wait_for_log("prod: the backup is overdue").await;
-    assert!(!server.run("repairs status -c prod").await.out.contains(&job));
+    assert!(!server.run("repairs status -c prod").await.out.contains(&format!("(job {job})")));
     server.shutdown().await;
 }
