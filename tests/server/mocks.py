@@ -73,7 +73,12 @@ class PostHandler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         headers = {name.lower(): value for name, value in self.headers.items()}
-        post = Post(self.path, headers, self.rfile.read(int(headers["content-length"])), self.server.status)
+        length = int(headers["content-length"])
+        body = self.rfile.read(length)
+        if len(body) < length:
+            # The sender was killed. A real receiver drops such a request too.
+            return
+        post = Post(self.path, headers, body, self.server.status)
         self.server.posts.append(post)
         with suppress(ConnectionError):
             self.send_response(post.status)
