@@ -16,6 +16,8 @@ use std::collections::BTreeSet;
 const SCRIPT: &str = concat!(include_str!("purge.sh"), include_str!("sweep.sh"));
 /// The most nodes that delete in the store at one time.
 const MAX_CONCURRENCY: u32 = 8;
+/// The most nodes that divide one store. Each lists all parts, and more would only wait their turn.
+const MAX_SHARES: usize = 32;
 
 /// The arguments of a purge.
 #[non_exhaustive]
@@ -182,9 +184,9 @@ impl<'a, H: Host + Script + Files + Backups + Results> Store<'a, H> {
     /// The store cannot be read or changed, or a list is damaged.
     pub fn sweep(&self, purge: &Purge<'_>) -> Result<Outcome, Failure> {
         let (mut count, mut size) = (0, 0);
-        for (store, share) in self.shares("expire")? {
-            if self.is_single() || store.has_backups()? {
-                let deleted = store.sweep_share(purge, share)?;
+        for (store, [index, shares]) in self.shares("expire")? {
+            if index < MAX_SHARES && (self.is_single() || store.has_backups()?) {
+                let deleted = store.sweep_share(purge, [index, shares.min(MAX_SHARES)])?;
                 (count, size) = (count + deleted.0, size + deleted.1);
             }
         }

@@ -1,5 +1,6 @@
 //! The stream of lists, from which a purge learns which objects are in use.
 use crate::site::{DATA, Site};
+use quorate_sdk::{Node, RunContext};
 use serde_json::json;
 
 const LISTS: &str = "store/test/lists/token_-5";
@@ -16,6 +17,22 @@ fn sweep(site: &Site) -> (Option<String>, usize) {
     let (node, args) = site.node("job", "sweep", &given);
     let error = command_backups::run(&node, &args).err().map(|failure| failure.message);
     (error, site.sh(&format!("ls {DATA}")).lines().count())
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn only_some_nodes_of_a_large_ring_list_the_parts() {
+    let site = site();
+    site.sh("echo ': >asked' >fault");
+    let (usual, args) = site.node("job", "sweep", &json!({"action": "purge", "keep-last": 1}));
+    // The part's name puts it into the share 14 of 32.
+    for (target_index, expected) in [(32, (false, 23)), (14, (true, 21))] {
+        let context = RunContext { target_index, target_count: 3000, ..usual.context().clone() };
+        let node = Node::new(&site.machine, usual.facts().clone(), context);
+        command_backups::run(&node, &args).unwrap();
+        let left = site.sh(&format!("ls {DATA}")).lines().count();
+        assert_eq!((site.read("asked").is_some(), left), expected);
+    }
 }
 
 /// A list is half written, and the next one changes after the notice, but keeps its size and time.
