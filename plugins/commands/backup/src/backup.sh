@@ -6,9 +6,9 @@ list=$work/manifest/files.txt
 snapshot_files() {
     for data; do
         for snapshot in "$data"/*/*/snapshots/"$TAG"; do
-            [ ! -d "$snapshot" ] || find "$snapshot" ! -type d
+            [ ! -d "$snapshot" ] || printf '%s\0' "$snapshot"
         done
-    done | sort
+    done | xargs -0r sh -c 'find "$@" ! -type d' sh | sort
 }
 
 # The draft of the manifest, from standard input, marks the tag as this job's.
