@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -65,9 +65,11 @@ def accounting(file: Path) -> Iterator[None]:
         libc.acct(None)
 
 
-def processes() -> Iterator[tuple[int, bytes, int]]:
+def processes(ignored: Container[int] = ()) -> Iterator[tuple[int, bytes, int]]:
     """Yields the id, the command line and the peak resident bytes of each running process."""
     for pid in filter(str.isdigit, os.listdir("/proc")):
+        if int(pid) in ignored:
+            continue
         # It may end at any moment.
         with (
             suppress(FileNotFoundError, ProcessLookupError, IndexError),
@@ -121,13 +123,18 @@ def measure_job(
     # A child shows the command line and the memory of its parent until it starts a program.
     own_lines = {line for pid, line, _ in processes() if pid in (1, cluster.pid)}
     node_cpu, data_before, began = -children_cpu(cluster.pid), used_bytes(data_disk), time.monotonic()
+    # A large ring has hundreds of waiting processes, which one sample describes.
+    idle = {1, cluster.pid}
     host_cpu = host_memory = node_memory = temporary = data = 0.0
     with accounting(records), cluster.output.open("wb") as output:
         command = [str(cluster.quorate), *words, *cluster.login]
         job = subprocess.Popen(command, env=cluster.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         while job.returncode is None:
             time.sleep(SAMPLE_SECONDS)
-            for pid, line, peak in processes():
+            idle &= {int(pid) for pid in os.listdir("/proc") if pid.isdigit()}
+            for pid, line, peak in processes(idle):
+                if line.startswith(b"sleep\0") or b"\0quorate-snapshot-guard\0" in line:
+                    idle.add(pid)
                 if pid == job.pid:
                     host_memory = max(host_memory, peak)
                 elif line and line not in own_lines:
