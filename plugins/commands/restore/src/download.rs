@@ -123,8 +123,8 @@ fn download_manifest<H: RestoreHost>(
     if result.is_ok() && !backup.is_damaged {
         return Ok(());
     }
-    let parts = store.parts(&backup)?;
-    let own = parts.iter().find(|part| part.name == name);
+    let own = store.part_named(&backup, &name)?;
+    let own = own.as_ref();
     if let Some(part) = own {
         if manifest_unless_lost(store, tag, part)?.is_some() {
             return result.and_then(|()| accept_known_damage(restore, (store, &backup), part));
@@ -136,6 +136,7 @@ fn download_manifest<H: RestoreHost>(
     {
         return result;
     }
+    let parts = store.parts(&backup)?;
     let other = stand_in(restore, (store, &backup), &parts, own)?;
     restore.step("borrow_schemas").env("PART", &other.name).check()?;
     let mut manifest = restore.manifest()?;
@@ -151,11 +152,12 @@ pub(crate) fn preview(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Out
     let store = restore.store.as_ref().ok_or_else(|| Failure::unknown_stage("preview"))?;
     let (now, options) = (ready_origin(restore)?, &restore.options);
     let backup = store.find(options.tag)?;
-    let (parts, name) = (store.parts(&backup)?, part_name(&now.identity));
-    let own = parts.iter().find(|part| part.name == name);
+    let name = part_name(&now.identity);
+    let own = store.part_named(&backup, &name)?;
+    let own = own.as_ref();
     let manifest = own.map(|part| manifest_unless_lost(store, options.tag, part)).transpose()?;
     let Some((part, manifest)) = own.zip(manifest.flatten()) else {
-        stand_in(restore, (store, &backup), &parts, own)?;
+        stand_in(restore, (store, &backup), &store.parts(&backup)?, own)?;
         return Ok(Outcome::done("the node gets its rows from a repair"));
     };
     compatibility::check(&manifest, &part.files, &now, options, options.other_ring)?;

@@ -73,7 +73,7 @@ where
         }
         let (node, mut parts, mut damage) = (self.store.node(), Vec::new(), BTreeMap::new());
         let accepts_incomplete = Acceptance::read(node)?.accepts_incomplete();
-        for part in self.store.share_of(self.parts(&backup)?) {
+        for part in self.share(&backup)? {
             // A store that the nodes can only read gets no mark for a part with bad records.
             let known = match accepts_incomplete {
                 true => self.store.inspect_part(&backup.start.tag, &part)?,
@@ -176,6 +176,16 @@ where
             self.stream.loader,
             self.settings.is_open_to_clients()?,
         )
+    }
+
+    /// Returns the parts that the run loads.
+    fn share(&self, backup: &Backup) -> Result<Vec<Part>, Failure> {
+        if self.stream.source_dc.is_none()
+            && let Some(share) = self.store.share_if_complete(backup)?
+        {
+            return Ok(share);
+        }
+        Ok(self.store.share_of(self.parts(backup)?))
     }
 
     /// Returns the parts that the job loads.

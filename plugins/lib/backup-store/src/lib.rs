@@ -7,6 +7,7 @@
 
 mod acceptance;
 mod catalog;
+mod chosen_parts;
 mod drill_damage;
 mod index;
 mod inventory;

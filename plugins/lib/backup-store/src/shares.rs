@@ -37,10 +37,9 @@ impl<H: Host + Script + Files + Results> Store<'_, H> {
 
     /// Returns the stores in which the run works. `stage` has called [`Self::assign_nodes`].
     pub(crate) fn shares(&self, stage: &str) -> Result<Vec<(Self, Share)>, Failure> {
-        let (node, context) = (self.node(), self.node().context());
+        let (node, place) = (self.node(), self.place());
         let runs = if self.is_single() { Vec::new() } else { node.values::<Vec<usize>>(stage)? };
         let homes = runs.into_iter().find_map(|run| run.value).unwrap_or_default();
-        let place = [context.target_index as usize, context.target_count.max(1) as usize];
         let stores = self.each().into_iter().enumerate();
         Ok(stores.filter_map(|(at, store)| Some((store, share_in(at, &homes, place)?))).collect())
     }
@@ -55,17 +54,18 @@ impl<H: Host + Script + Files + Results> Store<'_, H> {
         backup: &Backup,
         stage: &str,
     ) -> Result<(Vec<(Self, Part)>, usize), Failure> {
-        let (shares, mut own, mut all) = (self.shares(stage)?, Vec::new(), BTreeSet::new());
+        let (shares, mut own) = (self.shares(stage)?, Vec::new());
         for (store, piece) in self.pieces(backup)? {
-            let parts = store.parts(&piece)?;
-            all.extend(parts.iter().map(|part| (part.name.clone(), part.address.clone())));
             let share = shares.iter().find(|(other, _)| other.location() == store.location());
-            if let Some(&(_, [index, count])) = share {
-                let parts = parts.into_iter().skip(index).step_by(count);
+            if let Some(&(_, share)) = share {
+                let parts = store.chosen_parts(&piece, None, share)?.into_iter();
                 own.extend(parts.map(|part| (store.clone(), part)));
             }
         }
-        Ok((own, all.len()))
+        match self.earlier_finish(backup) {
+            Some(finish) => Ok((own, finish.nodes as usize)),
+            None => Ok((own, self.parts(backup)?.len())),
+        }
     }
 }
 

@@ -230,11 +230,15 @@ read_progress() {
     hand_over "$scratch/records"
 }
 
-# read_document NAME [SHA256]: a checked file of the backup.
-read_document() {
+# get_document NAME [SHA256]: puts a checked file of the backup into $scratch/backup.
+get_document() {
     open_store
     get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
     add_pinned_document "$scratch/backup" "$1"
     check_document "$scratch/backup" "$@"
+}
+
+read_document() {
+    get_document "$@"
     hand_over "$scratch/backup/$1"
 }

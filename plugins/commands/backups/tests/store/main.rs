@@ -8,6 +8,7 @@ mod downloads;
 mod drills;
 mod encrypted;
 mod interleaving;
+mod large_rings;
 mod last_good;
 mod pins;
 mod race;
