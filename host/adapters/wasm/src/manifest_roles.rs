@@ -2,6 +2,7 @@
 use quorate_contract::{
     Argument, ArgumentKind, ArgumentRole, ArgumentRole::*, Manifest, Permission,
 };
+use quorate_spec::CommandRoles;
 
 /// Help and forms list all choices.
 const MAX_CHOICES: usize = 100;
@@ -17,10 +18,32 @@ const OF_FLAGS: [ArgumentRole; 6] =
 const READ_BY_HOST: [ArgumentRole; 9] =
     [Service, ConfDir, Store, StoreKey, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
 
+/// Lists the roles that decide consent and a job's scope once, when the job is created.
+fn fixed_roles() -> impl Iterator<Item = ArgumentRole> {
+    OF_FLAGS.into_iter().chain([OnlyReads, NarrowsScope, Keyspaces])
+}
+
+/// Checks the roles that names imply. Released plugins may have a tunable single value of any name.
+fn check_implied_roles(manifest: &Manifest) -> Result<(), String> {
+    let roles = CommandRoles::of(manifest);
+    for Argument { name, kind, tunable, repeated, .. } in &manifest.arguments {
+        if *tunable
+            && (*kind == ArgumentKind::Flag || *repeated)
+            && let Some(role) = fixed_roles().find(|role| roles.argument_has(name, *role))
+        {
+            let role = serde_json::json!(role);
+            return Err(format!(
+                "the argument '{name}' has the role {role} by its name, so it must not be `tunable`"
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// Checks all roles of a command. Without `roles`, those of its arguments have no effect.
 pub(crate) fn check_roles(manifest: &Manifest) -> Result<(), String> {
     if manifest.roles.is_none() {
-        return Ok(());
+        return check_implied_roles(manifest);
     }
     for argument in &manifest.arguments {
         for role in &argument.roles {
@@ -49,10 +72,8 @@ fn unmet_need(
     let holders = manifest.arguments.iter().filter(|other| other.roles.contains(&role));
     let needs_secret = [AdminPassword, StoreKey].contains(&role);
     let may_reveal = manifest.permissions.contains(&Permission::RemoteSecrets);
-    // Consent and a job's scope are decided once, when the job is created.
-    let is_fixed = OF_FLAGS.contains(&role) || [OnlyReads, NarrowsScope, Keyspaces].contains(&role);
     let needs = [
-        (is_fixed && argument.tunable, "not be `tunable`"),
+        (argument.tunable && fixed_roles().any(|fixed| fixed == role), "not be `tunable`"),
         (!SHARED.contains(&role) && holders.count() > 1, "be the only one with that role"),
         (OF_FLAGS.contains(&role) && !is_flag, "be a flag"),
         (role == OnlyReads && !is_switch, "be a flag, or have the default yes or no"),
@@ -137,6 +158,20 @@ mod tests {
         });
         let manifest: Manifest = serde_json::from_value(manifest).unwrap();
         check_values(&manifest.arguments[0]).and(check_roles(&manifest))
+    }
+
+    #[test]
+    fn role_by_name_keeps_a_flag_from_being_tunable() {
+        for (name, kind, is_valid) in
+            [("purge", "flag", false), ("fast", "flag", true), ("table", "text", true)]
+        {
+            let manifest = json!({
+                "name": "own", "version": "1.0.0", "summary": "", "impact": "down",
+                "arguments": [{"name": name, "help": "", "kind": kind, "tunable": true}],
+            });
+            let result = check_roles(&serde_json::from_value(manifest).unwrap());
+            assert_eq!(result.is_ok(), is_valid, "{name}: {result:?}");
+        }
     }
 
     #[test]

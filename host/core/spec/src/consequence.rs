@@ -1,7 +1,7 @@
 //! The rule for consent: what a command does to its cluster, in four classes.
 use crate::roles::CommandRoles;
 use quorate_contract::{
-    self as contract, ArgumentRole, ClusterChange, CommandRole, Manifest, Permission,
+    self as contract, ArgumentRole, ClusterChange, CommandRole, Manifest, Permission, Stage,
 };
 use quorate_schedule::{Impact, Policy, StagePolicy};
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,14 @@ pub enum Consequence {
     Irreversible,
 }
 
+fn cannot_be_undone(stage: &Stage) -> bool {
+    stage.no_way_back.is_some()
+        || stage.risks_data
+        || stage.removes_backups
+        || stage.change.is_some()
+        || stage.cluster_change == Some(ClusterChange::Delete)
+}
+
 impl Consequence {
     /// Classes a plan. `value` returns an argument's value as text, with `true` for a flag.
     pub fn of(
@@ -30,19 +38,24 @@ impl Consequence {
         let is_on = |name| matches!(value(name).as_deref(), Some("true" | "yes"));
         let is_given = |name: &str, text: &str| value(name).as_deref() == Some(text);
         let has = |role| roles.has_with(role, is_given);
-        let is_irreversible = |StagePolicy { planned, .. }: &StagePolicy| {
-            planned.no_way_back.is_some()
-                || planned.risks_data
-                || planned.removes_backups
-                || planned.change.is_some()
-                || planned.cluster_change == Some(ClusterChange::Delete)
-        };
+        let is_irreversible = |stage: &StagePolicy| cannot_be_undone(&stage.planned);
         let stops_nodes = |stage: &StagePolicy| stage.impact == Impact::Down;
         if has(CommandRole::OnlyReads) || roles.arguments(ArgumentRole::OnlyReads).any(is_on) {
             Self::Reads
         } else if has(CommandRole::Irreversible) || policy.stages.iter().any(is_irreversible) {
             Self::Irreversible
         } else if policy.impact == Impact::Down || policy.stages.iter().any(stops_nodes) {
+            Self::StopsNodes
+        } else {
+            Self::AddsLoad
+        }
+    }
+
+    /// Classes one stage by what its command declares, without regard to roles.
+    pub fn of_stage(command: &Manifest, stage: &Stage) -> Self {
+        if cannot_be_undone(stage) {
+            Self::Irreversible
+        } else if stage.impact.unwrap_or(command.impact) == contract::Impact::Down {
             Self::StopsNodes
         } else {
             Self::AddsLoad

@@ -19,6 +19,18 @@ pub(crate) struct CheckPolicy {
     pub(crate) stage_count: usize,
 }
 
+/// Returns the context in which a job was planned.
+pub(crate) fn plan_context_of(job: &JobDefinition) -> PlanContext {
+    PlanContext {
+        cluster: job.topology.cluster.to_string(),
+        arguments: job.command.arguments.clone(),
+        nodes: node_facts(&job.topology, &job.hosts),
+        targets: job.targets.iter().map(|id| job.hosts[id.index()].key.0.clone()).collect(),
+        new_hosts: new_host_keys(&job.topology, &job.hosts),
+        dry_run: false,
+    }
+}
+
 /// Asks the command for the checks of `job`. Returns `None` if it has none.
 pub(crate) async fn plan_checks(
     request: &LaunchRequest,
@@ -28,14 +40,7 @@ pub(crate) async fn plan_checks(
     if manifest.dry_run_stages.is_empty() {
         return Ok(None);
     }
-    let context = PlanContext {
-        cluster: job.topology.cluster.to_string(),
-        nodes: node_facts(&job.topology, &job.hosts),
-        new_hosts: new_host_keys(&job.topology, &job.hosts),
-        targets: job.targets.iter().map(|id| job.hosts[id.index()].key.0.clone()).collect(),
-        dry_run: true,
-        ..PlanContext::default()
-    };
+    let context = PlanContext { dry_run: true, ..plan_context_of(job) };
     let checks = leading_checks(manifest, request.plan_command(context).await?)
         .map_err(|what| EngineError::not_started(what).at(&manifest.name))?;
     (!checks.is_empty()).then(|| build(checks, job)).transpose()

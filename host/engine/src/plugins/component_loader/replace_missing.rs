@@ -7,7 +7,7 @@ use super::{ComponentLoader, missing_component_error};
 use crate::{
     EngineError, Session,
     plugins::bundled_lookup,
-    prepare::{command_arguments, stage_validation},
+    prepare::{check_policy::plan_context_of, command_arguments, stage_validation},
     recover::pending_records::PendingRecords,
 };
 use quorate_contract::{Argument, ArgumentKind, Impact, PlanContext, Stage};
@@ -15,7 +15,7 @@ use quorate_journal::{
     ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
 };
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
-use quorate_runner::{RecoveryPlan, new_host_keys, node_facts};
+use quorate_runner::RecoveryPlan;
 use quorate_wasm::ComponentBytes;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -185,12 +185,8 @@ async fn check_plan(
     let created = &view.definition;
 
     let context = PlanContext {
-        cluster: created.topology.cluster.to_string(),
         arguments: defaults.clone().into_iter().chain(created.command.arguments.clone()).collect(),
-        nodes: node_facts(&created.topology, &created.hosts),
-        targets: created.targets.iter().map(|id| view.key(*id).0.clone()).collect(),
-        new_hosts: new_host_keys(&created.topology, &created.hosts),
-        dry_run: false,
+        ..plan_context_of(created)
     };
     let plan = command.plan(context).await.map_err(|error| error.message)?;
     let planned = stage_validation::validate_plan(command.manifest(), plan)?;
