@@ -7,7 +7,10 @@ use quorate_schedule::{NodePhase, Outcome};
 /// Returns the operator's choices, one per line. `job` is the argument for `continue`.
 pub(crate) fn advice_after_failure(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String> {
     let mut advice = general_advice(view, job, has_nodes_left);
-    advice.extend(advice_to_create_again(view));
+    let failures = retryable_failures(view);
+    if failures.is_empty() || !failures.iter().all(NodeFailure::asks_for_retry) {
+        advice.extend(advice_to_create_again(view));
+    }
     advice
 }
 
@@ -29,7 +32,6 @@ fn advice_to_create_again(view: &JobView) -> Option<String> {
 fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String> {
     let retry = format!("`quorate continue {job} --retry-failed`");
     let failures = retryable_failures(view);
-    let has_code = |wanted: &str| failures.iter().any(|failure| failure.code == wanted);
     let with_remedy = |remedy| failures.iter().find(|failure| failure.remedy == Some(remedy));
     let all_need = |remedy| {
         !failures.is_empty() && failures.iter().all(|failure| failure.remedy == Some(remedy))
@@ -90,7 +92,8 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
         ));
     }
     // Commands give the code `refused` both for arguments and for the state of a node.
-    let may_be_argument = with_remedy(Remedy::CorrectArgument).is_some() || has_code("refused");
+    let may_be_argument = with_remedy(Remedy::CorrectArgument).is_some()
+        || failures.iter().any(|failure| failure.code == "refused" && !failure.asks_for_retry());
     if first_node.is_none() && may_be_argument {
         advice.push("to change an argument: start a new job".into());
     }
@@ -124,6 +127,13 @@ struct NodeFailure<'a> {
     code: &'a str,
     message: &'a str,
     remedy: Option<Remedy>,
+}
+
+impl NodeFailure<'_> {
+    /// Returns `true` if the command says that this job can go on, as after `quorate set`.
+    fn asks_for_retry(&self) -> bool {
+        self.remedy == Some(Remedy::Retry)
+    }
 }
 
 /// Returns the failure of each node that `--retry-failed` would run.

@@ -1,6 +1,6 @@
 //! The advice that a job prints at its end.
 
-use quorate_fixtures::{ClusterFixture, created_record, view_of};
+use quorate_fixtures::{ClusterFixture, created_record, view_of, with_stages};
 use quorate_journal::{JobView, JournalEntry, Record, Remedy, ResultNote};
 use quorate_ring::NodeId;
 use quorate_schedule::{
@@ -20,8 +20,16 @@ fn failed_with(code: &str, message: &str) -> JobView {
 
 /// Returns a job whose first node has this outcome, with two nodes not begun.
 fn ended_with(outcome: Outcome) -> JobView {
+    ended_under(Policy::default(), outcome)
+}
+
+fn ended_under(policy: Policy, outcome: Outcome) -> JobView {
     let topology = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").shop_keyspace().topology();
-    let mut view = view_of(created_record(topology, Policy::default()), 0);
+    let mut view = view_of(created_record(topology, policy), 0);
+    if !view.definition.policy.stages.is_empty() {
+        let begun = serde_json::from_str(r#"{"stage-begun": {"nodes": [0]}}"#).unwrap();
+        view.apply(&entry(begun)).unwrap();
+    }
     for step in [
         Transition::Started { node: NODE, attempt: 1, generation: None },
         Transition::Ended { node: NODE, outcome },
@@ -75,6 +83,23 @@ fn other_refusal_offers_retry_and_new_job() {
     let view = failed_with("refused", "auto repair is enabled");
     let line = end_line(&view, view.job.end());
     assert!(line.contains("--retry-failed") && line.ends_with("start a new job"), "{line}");
+}
+
+#[test]
+fn refusal_that_asks_for_retry_offers_no_new_start() {
+    let stages = serde_json::json!([{"name": "first", "cluster-change": "create"}]);
+    let mut creation = with_stages(Policy::default(), stages);
+    creation.stages[0].named_nodes = Some([NODE].into());
+    for (policy, new_start) in [(Policy::default(), "a new job"), (creation, "quorate cancel")] {
+        for remedy in [None, Some(Remedy::Retry)] {
+            let advice = FailureAdvice { remedy, argument: None };
+            let outcome = Outcome::Failed { code: "refused".into(), message: "no".into(), advice };
+            let view = ended_under(policy.clone(), outcome);
+            let text = end_paragraph(&view, view.job.end());
+            assert!(text.contains("--retry-failed"), "{text}");
+            assert_eq!(text.contains(new_start), remedy.is_none(), "{text}");
+        }
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@
 use crate::cluster::{Cluster, DataCenterHost};
 use quorate_lifecycle::{Line, Release, ScriptReport};
 use quorate_membership::clients;
-use quorate_sdk::{Args, Arguments, Failure, NODETOOL_CALL, OnLost, Outcome};
+use quorate_sdk::{Args, Arguments, Failure, NODETOOL_CALL, OnLost, Outcome, Remedy};
 use std::time::Duration;
 
 const ACTIVITY: &str = include_str!("activity.sh");
@@ -84,7 +84,7 @@ fn require_idle(cluster: &Cluster<impl DataCenterHost>, quiet_ms: u64) -> Result
     let hint = format!("To disconnect all clients, run `quorate set {job} allow-clients=all`");
     if Release::of(node.facts())?.line() < Line(4, 0) {
         let message = format!("Cassandra 3 does not show which clients are idle. {hint}");
-        return Err(Failure::new("refused", message));
+        return Err(Failure::new("refused", message).with_remedy(Remedy::Retry));
     }
     let run = |words: &[&str]| {
         let call = node.script(ACTIVITY, words.iter().copied()).timeout_ms(Some(TIMEOUT_MS));
