@@ -81,6 +81,8 @@ pub enum HoldReason {
     Proposing,
     /// `--max-concurrency` nodes run already.
     Concurrency(u32),
+    /// As many nodes run as the command allows in this stage.
+    StageConcurrency(u32),
     /// `--node-done-pause` after this node; ends at milliseconds since 1970.
     Pause {
         /// The node that ended.
@@ -236,7 +238,8 @@ impl HoldReason {
             | Self::DataCenterFirst(_)
             | Self::LaterGroup { .. }
             | Self::GroupFull(_)
-            | Self::Concurrency(_) => ClearedBy::ThisJob,
+            | Self::Concurrency(_)
+            | Self::StageConcurrency(_) => ClearedBy::ThisJob,
             Self::TopologyChange(_)
             | Self::RingChange(_)
             | Self::Unsettled(_)
@@ -306,6 +309,7 @@ impl HoldReason {
             Self::NotProposed => String::from("the strategy has not selected it"),
             Self::Proposing => String::from("asking the strategy"),
             Self::Concurrency(n) => format!("{n} at a time (--max-concurrency)"),
+            Self::StageConcurrency(n) => format!("{n} at a time (the limit of this stage)"),
             Self::Pause { after, .. } => format!("pause after {}", name(*after)),
             Self::NoFreshRound => String::from("checking the cluster"),
             Self::RoundFailed(error) => format!("cannot poll the cluster: {error}"),
@@ -351,7 +355,7 @@ impl HoldReason {
             Self::GroupFull(_) => "group-full",
             Self::NotProposed => "not-proposed",
             Self::Proposing => "proposing",
-            Self::Concurrency(_) => "max-concurrency",
+            Self::Concurrency(_) | Self::StageConcurrency(_) => "max-concurrency",
             Self::Pause { .. } => "pause",
             Self::NoFreshRound => "no-fresh-round",
             Self::RoundFailed(_) => "round-failed",

@@ -53,6 +53,8 @@ pub enum Bottleneck {
     },
     /// `--max-concurrency`.
     Concurrency(u32),
+    /// The command's limit for the stage.
+    StageConcurrency(u32),
     /// Strategy `one`.
     OneAtATime(DataCenter),
     /// The groups of the strategy's component.
@@ -83,6 +85,7 @@ impl Bottleneck {
                 format!("--max-out: {cap} of the {targets} nodes of {data_center} at a time")
             }
             Self::Concurrency(n) => format!("--max-concurrency {n}"),
+            Self::StageConcurrency(n) => format!("this stage allows {n} at a time"),
             Self::OneAtATime(dc) => format!("strategy one: one node of {dc} at a time"),
             Self::Groups(1) => String::from("the strategy has 1 group"),
             Self::Groups(n) => format!("the strategy has {n} groups"),
@@ -121,7 +124,11 @@ pub(crate) fn lower_bound(
     if let Some(n) = policy.concurrency_limit() {
         let waves = all.div_ceil(n as usize);
         if waves > whole.waves {
-            whole = WaveBound { waves, bottleneck: Bottleneck::Concurrency(n) };
+            let bottleneck = match policy.stage_concurrency == Some(n) {
+                true => Bottleneck::StageConcurrency(n),
+                false => Bottleneck::Concurrency(n),
+            };
+            whole = WaveBound { waves, bottleneck };
         }
     }
     if down > whole.waves {

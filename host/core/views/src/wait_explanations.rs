@@ -72,6 +72,7 @@ pub fn reason_json(job: &JobDefinition, topology: &Topology, reason: &HoldReason
         | HoldReason::NotProposed
         | HoldReason::Proposing
         | HoldReason::Concurrency(_)
+        | HoldReason::StageConcurrency(_)
         | HoldReason::NoFreshRound
         | HoldReason::RoundFailed(_)
         | HoldReason::TopologyOutdated(_)

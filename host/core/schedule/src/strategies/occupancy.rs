@@ -182,7 +182,10 @@ impl<'a> Occupancy<'a> {
     fn concurrency_hold(&self) -> Option<HoldReason> {
         let limit = self.policy.concurrency_limit()?;
         if self.busy.len() >= limit as usize {
-            return Some(HoldReason::Concurrency(limit));
+            return Some(match self.policy.stage_concurrency == Some(limit) {
+                true => HoldReason::StageConcurrency(limit),
+                false => HoldReason::Concurrency(limit),
+            });
         }
         let (after, until) = self.pausing.iter().copied().min_by_key(|(_, until)| *until)?;
         (self.busy.len() + self.pausing.len() >= limit as usize)

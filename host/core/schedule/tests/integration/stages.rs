@@ -5,7 +5,8 @@ use crate::world::{NodeBehaviour, World, racked_cluster};
 use quorate_fixtures::with_stages;
 use quorate_ring::{NodeId, NodeStatus};
 use quorate_schedule::{
-    FailureBudget, Gate, Instruction, JobEnd, JobEvent, JobSetting, Outcome, Policy, StopCause,
+    FailureBudget, Gate, HoldReason, Instruction, JobEnd, JobEvent, JobSetting, Outcome, Policy,
+    StopCause,
 };
 use serde_json::{Value, json};
 
@@ -232,6 +233,21 @@ fn stage_concurrency_applies_to_that_stage_only() {
     assert_eq!(world.run(HOUR), DONE);
     let times: Vec<u64> = world.starts.iter().map(|(at, _)| *at).collect();
     assert!(times[0] == times[1] && times[1] < times[2] && times[3] == times[5], "{times:?}");
+}
+
+#[test]
+fn wait_names_the_lower_concurrency_limit() {
+    let few = json!([{"name": "few", "impact": "none", "strategy": "all", "max-concurrency": 2}]);
+    for (max_concurrency, expected) in [
+        (None, HoldReason::StageConcurrency(2)),
+        (Some(2), HoldReason::StageConcurrency(2)),
+        (Some(1), HoldReason::Concurrency(1)),
+    ] {
+        let mut world = world_with(Policy { max_concurrency, ..Policy::default() }, few.clone());
+        world.run_until_first_start();
+        let reasons = world.job().clone().explain(world.starts[0].0);
+        assert!(reasons.values().any(|reason| *reason == expected), "{reasons:?}");
+    }
 }
 
 #[test]
