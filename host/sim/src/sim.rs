@@ -242,6 +242,17 @@ impl Sim {
         path_shims::home(&self.world.root, node)
     }
 
+    /// Lets logins see all processes of a spare host, with no Cassandra among them. Other machines
+    /// hide their processes as `hidepid` does, because a simulated Cassandra has no process.
+    ///
+    /// # Errors
+    /// The machine's files cannot be written.
+    pub fn show_no_cassandra_process(&self, node: usize) -> std::io::Result<()> {
+        let first = path_shims::proc(&self.world.root, node).join("1");
+        std::fs::create_dir_all(&first)?;
+        std::fs::write(first.join("cmdline"), "init\0")
+    }
+
     // What happens.
 
     /// Everything that happened so far, in order: when (since the start), to which node, what.

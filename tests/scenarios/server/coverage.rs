@@ -43,10 +43,7 @@ async fn check_drill_alarm(server: &ServerEnv, store: &str) {
     let sim = &server.env.sim;
     let on_host = |address| format!("backups drill -c prod --store {store} --machine {address}");
     server.run(&on_host(sim.nodes()[0].address)).await.assert_stderr("needs a spare host");
-    // Without the first process, the account would seem unable to see a running Cassandra.
-    let first_process = sim.home(1).with_file_name("proc").join("1");
-    std::fs::create_dir_all(&first_process).unwrap();
-    std::fs::write(first_process.join("cmdline"), "init").unwrap();
+    sim.show_no_cassandra_process(1).unwrap();
     let drill = on_host(sim.spares()[0].address);
     let schedule = format!("schedule add drill --zone UTC --cron '0 0 2 7 *' -- {drill}");
     server.run(&schedule).await.code(0);
@@ -59,22 +56,11 @@ async fn check_drill_alarm(server: &ServerEnv, store: &str) {
     server.run("repairs status -c prod").await.assert_stdout("ago, passed in");
 }
 
-/// Unlike Cassandra, the simulator flushes tables without rows. A drill takes that for damage.
-fn remove_empty_sstables(env: &TestEnv) {
-    let script =
-        r#"for data in $(find . -name '*-Data.db' -empty); do rm "${data%Data.db}"*; done"#;
-    let mut shell = std::process::Command::new("sh");
-    assert!(
-        shell.args(["-ec", script]).current_dir(env.sim.disk(0).home()).status().unwrap().success()
-    );
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
 async fn failed_drill_and_purge_of_the_last_backup_alarm() {
     let spec = SimSpec { spares: 1, ..TestEnv::small_spec(SimRelease::V4_1_9, 1, 1) };
     let env = TestEnv::from_spec(spec).await;
-    remove_empty_sstables(&env);
     let store = create_store(&env);
     let server = ServerEnv::without_cluster(env, &[]).await;
     server.add_cluster("prod", &server.env).await;

@@ -151,7 +151,8 @@ impl NodeDisk {
         *self.process() = ProcessState { format, settings, sstables };
         // Every start flushes this table, so a new release leaves files in its own format at once.
         if let Some(local) = self.table("system", "local") {
-            self.flush(local, 0, "")?;
+            // No real `Data.db` is empty, and a row here would stand for a completed bootstrap.
+            self.flush(local, 0, "\n")?;
         }
         self.start_config(version)
     }
@@ -246,6 +247,9 @@ mod tests {
             disk.open().map(drop).map_err(|error| error.to_string())
         };
         assert_eq!((start(""), start("storage_compatibility_mode: NONE")), (Ok(()), Ok(())));
+        let flushed = disk.sstables("system", "local");
+        assert_ne!(fs::metadata(&flushed[0]).unwrap().len(), 0);
+        assert!(disk.rows("system", "local").is_empty());
         for mode in ["", "storage_compatibility_mode: CASSANDRA_4"] {
             assert!(start(mode).unwrap_err().contains("unreadable sstables"), "{mode}");
         }

@@ -34,7 +34,8 @@ impl NodeDisk {
     pub fn rows(&self, keyspace: &str, table: &str) -> Vec<String> {
         let text: String =
             self.sstables(keyspace, table).iter().flat_map(fs::read_to_string).collect();
-        let mut rows: Vec<_> = text.lines().map(str::to_owned).collect();
+        let mut rows: Vec<_> =
+            text.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
         rows.sort();
         rows
     }
