@@ -139,14 +139,16 @@ fn store_error(error: &EngineError) -> Option<&StoreError> {
 }
 
 impl From<Refusal> for Problem {
-    fn from(Refusal { kind, code, message, hint }: Refusal) -> Self {
+    fn from(Refusal { kind, code, message, at, hint }: Refusal) -> Self {
         let status = match kind {
-            RefusalKind::Invalid => StatusCode::UNPROCESSABLE_ENTITY,
+            RefusalKind::Invalid | RefusalKind::InvalidPath => StatusCode::UNPROCESSABLE_ENTITY,
             RefusalKind::Forbidden => StatusCode::FORBIDDEN,
             RefusalKind::NotFound => StatusCode::NOT_FOUND,
             RefusalKind::Conflict => StatusCode::CONFLICT,
         };
-        Self::new(status, code, message, &hint)
+        let mut problem = Self::new(status, code, message, &hint);
+        problem.error.at = at.unwrap_or_default().into();
+        problem
     }
 }
 

@@ -151,7 +151,7 @@ fn problem(url: &str, mut response: Response<Body>) -> ApiError {
     let status = response.status();
     let is_temporary = matches!(status.as_u16(), 429 | 502..=504);
     let problem = read_json(url, &mut response).unwrap_or_default();
-    let Problem { code, detail, at, hint, argument, exit_code, .. } =
+    let Problem { code, detail, mut at, hint, argument, exit_code, .. } =
         Problem::deserialize(&problem).unwrap_or_default();
     if code.is_empty() {
         let cause = format!("HTTP status {status}, but not from quorate");
@@ -165,7 +165,8 @@ fn problem(url: &str, mut response: Response<Body>) -> ApiError {
         Some(name) => error.for_argument(&name),
         None => error,
     };
-    let steps = (code == "unknown-cluster").then(|| missing_cluster::hints(url, &detail));
+    let missing = at.take_if(|_| code == "unknown-cluster");
+    let steps = missing.map(|name| missing_cluster::hints(url, &name));
     let error = error.hints(hint.lines()).hints(steps.unwrap_or_default());
     ApiError {
         is_temporary: is_temporary || code == "key-in-use",

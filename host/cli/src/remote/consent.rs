@@ -13,6 +13,7 @@ use quorate_fleet::TaskRequest;
 use quorate_rest::Cluster;
 use quorate_schedule::Impact;
 use quorate_spec::PROTECT_SETTING;
+use quorate_views::OutageRefusal;
 
 /// Sends a task's request, with each consent that the server wants.
 pub(super) fn send_with_consent<T>(
@@ -50,11 +51,9 @@ pub(super) fn ask_and_resend<T>(
 /// still refuses the task when it begins.
 fn check_outage(client: &ApiClient, name: &str, request: &TaskRequest) -> Result<(), EngineError> {
     let Ok(report) = fetch_plan(client, name, request, true, false) else { return Ok(()) };
-    let problems = report.result["checks"]["problems"].as_array().into_iter().flatten();
-    let mut texts = problems.filter_map(|problem| problem["text"].as_str()?.split_once('\n'));
-    match texts.find(|(text, _)| text.starts_with(&format!("cluster {name} is protected"))) {
-        Some((text, hints)) => Err(EngineError::not_started(text).hints(hints.lines())),
-        None => Ok(()),
+    match serde_json::from_value(report.result["checks"]["outage_refusal"].clone()) {
+        Ok(OutageRefusal { text, hints }) => Err(EngineError::not_started(text).hints(hints)),
+        Err(_) => Ok(()),
     }
 }
 

@@ -11,10 +11,11 @@ use std::path::Path;
 /// The files in `~/.ssh` that a local job reads without a setting.
 const USUAL_SSH_FILES: [&str; 5] = ["config", "known_hosts", "id_ed25519", "id_ecdsa", "id_rsa"];
 
-/// Returns hints for the refusal `unknown-cluster`, whose message has the name in quotes.
-pub(super) fn hints(url: &str, message: &str) -> Vec<String> {
-    let name = message.split('\'').nth(1).filter(|name| check_cluster_name(name).is_ok());
-    let Some(name) = name else { return Vec::new() };
+/// Returns hints for the refusal `unknown-cluster`.
+pub(super) fn hints(url: &str, name: &str) -> Vec<String> {
+    if check_cluster_name(name).is_err() {
+        return Vec::new();
+    }
     let is_here = ServerUrl::parse(url).is_ok_and(|url| url.is_loopback);
     let known = Credentials::Environment.secrets_directory().filter(|_| is_here);
     let secrets = known.as_ref().map_or("SECRETS".into(), |it| shell_quote(&it.to_string_lossy()));

@@ -18,8 +18,7 @@ pub(crate) async fn show(args: &ShowArgs) -> Result<u8, EngineError> {
     let job = session.store.find(&args.job).await?;
     let running = JobLock::is_held(&session.home, &job)?;
     let records = session.store.read(&job).await?;
-    let is_cancelled =
-        !running && session.job_status(&job).await?.summary.state(false) == "cancelled";
+    let is_cancelled = !running && session.is_cancelled(&job).await?;
     print_job(&records, running, is_cancelled, args, None).map_err(|error| error.at(&job))?;
     Ok(0)
 }

@@ -1,5 +1,9 @@
 //! A cluster of the server, its suspension, and the limits on settings that arrive over REST.
-use crate::{check::CheckAlarm, health::NodeHealth, refusal::Refusal};
+use crate::{
+    check::CheckAlarm,
+    health::NodeHealth,
+    refusal::{Refusal, RefusalKind},
+};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_spec::{
     BUNDLED_PROVIDERS, ClusterSpec, PROVIDER_SETTING, SECRET_FLAGS, SecretReference, SettingKind,
@@ -216,7 +220,7 @@ pub fn resolve_paths(
             }
         };
         *value = converted.map_err(|why| {
-            Refusal::invalid(key, why).with_hint(
+            Refusal { kind: RefusalKind::InvalidPath, ..Refusal::invalid(key, why) }.with_hint(
                 "copy the file into the directory `secrets` in the server's QUORATE_HOME, and give \
                  its name there",
             )

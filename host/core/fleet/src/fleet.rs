@@ -112,7 +112,10 @@ impl Fleet {
     /// There is none. The error does not tell whether it exists outside the scope.
     pub fn cluster_for(&self, caller: &Token, name: &str) -> Result<&Cluster, Refusal> {
         let found = self.clusters.get(name).filter(|cluster| caller.may_see(cluster));
-        found.ok_or_else(|| Refusal::not_found("unknown-cluster", name, "quorate cluster list"))
+        found.ok_or_else(|| Refusal {
+            at: Some(name.escape_debug().to_string().into()),
+            ..Refusal::not_found("unknown-cluster", name, "quorate cluster list")
+        })
     }
 
     /// Checks that no other cluster is this ring: two queues must not share a ring.

@@ -6,6 +6,8 @@ use std::fmt;
 pub enum RefusalKind {
     /// A value is invalid.
     Invalid,
+    /// A value names no file in the server's directory of secrets.
+    InvalidPath,
     /// The caller lacks a permission.
     Forbidden,
     /// The object does not exist, or the caller may not see it.
@@ -23,13 +25,15 @@ pub struct Refusal {
     pub code: &'static str,
     /// The cause, for people.
     pub message: String,
+    /// The name of the object concerned, if clients need it.
+    pub at: Option<Box<str>>,
     /// How to fix it.
     pub hint: String,
 }
 
 impl Refusal {
     fn new(kind: RefusalKind, code: &'static str, message: impl fmt::Display, hint: &str) -> Self {
-        Self { kind, code, message: message.to_string(), hint: hint.into() }
+        Self { kind, code, message: message.to_string(), at: None, hint: hint.into() }
     }
 
     /// Refuses the value of a key.

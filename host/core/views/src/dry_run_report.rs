@@ -1,7 +1,7 @@
 //! Renders what the checks of a dry run have found, and what they have left out.
 use crate::{PlanView, counted, plugin_report::escape, stream_progress::bytes_text};
 use quorate_ring::NodeId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -44,6 +44,15 @@ impl CheckRemark {
     }
 }
 
+/// The refusal of a job because of the outage that it would cause. No consent lifts it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutageRefusal {
+    /// The error's message.
+    pub text: String,
+    /// The ways to avoid or accept the outage.
+    pub hints: Vec<String>,
+}
+
 /// A stage that a dry run has run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct CheckedStage {
@@ -62,6 +71,9 @@ pub struct DryRunReport {
     pub stages: Vec<CheckedStage>,
     /// The size of all keyspaces on the targets, for a command that works on keyspaces.
     pub load_bytes: Option<u64>,
+    /// The load of each target, or why it is unknown; `None` if the checks did not ask.
+    #[serde(skip)]
+    pub loads: Option<Result<BTreeMap<NodeId, u64>, String>>,
     /// The last total that each node's checks gave as progress. The plan shows them as bytes.
     #[serde(skip)]
     pub totals: BTreeMap<NodeId, u64>,
@@ -71,6 +83,9 @@ pub struct DryRunReport {
     pub warnings: Vec<CheckRemark>,
     /// The reasons why the job would fail or be refused.
     pub problems: Vec<CheckRemark>,
+    /// The one of the problems that refuses an outage.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage_refusal: Option<OutageRefusal>,
     /// The limits of this dry run.
     pub not_checked: Vec<String>,
 }

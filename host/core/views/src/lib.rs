@@ -73,7 +73,7 @@ pub use column_layout::table;
 pub use cql_table::cql_table;
 pub use doctor::{DoctorView, issue_line};
 pub use drill_report::{DrillReport, drill_text};
-pub use dry_run_report::{CheckRemark, CheckedStage, DryRunReport};
+pub use dry_run_report::{CheckRemark, CheckedStage, DryRunReport, OutageRefusal};
 pub use error_summary::error_summary;
 pub use event_lines::{event_line, journal_status_line, waiting_lines};
 pub use folded_output::FoldedOutput;

@@ -4,12 +4,20 @@ use quorate_journal::JobView;
 use quorate_ports::JobId;
 
 impl Session {
+    /// Returns `true` if a job that no process runs is cancelled, even if its journal lacks that.
+    ///
+    /// # Errors
+    /// Its journal or its instructions cannot be read.
+    pub async fn is_cancelled(&self, job: &JobId) -> Result<bool, EngineError> {
+        Ok(self.job_status(job).await?.summary.state(false) == "cancelled")
+    }
+
     /// Returns the view of a job that no process runs, if the job is cancelled.
     ///
     /// # Errors
     /// Its journal or its instructions cannot be read.
     pub async fn cancelled_view(&self, job: &JobId) -> Result<Option<JobView>, EngineError> {
-        if self.job_status(job).await?.summary.state(false) != "cancelled" {
+        if !self.is_cancelled(job).await? {
             return Ok(None);
         }
         Ok(Some(self.instructed_view(job).await?.0))

@@ -15,7 +15,9 @@ use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
 use quorate_ports::{LogLevel, NodeKey, Outcome};
 use quorate_ring::NodeId;
 use quorate_schedule::{Impact, NodePhase, WavePlan};
-use quorate_views::{CheckRemark, CheckedStage, DryRunReport, TransferSizes, counted};
+use quorate_views::{
+    CheckRemark, CheckedStage, DryRunReport, OutageRefusal, TransferSizes, counted,
+};
 use std::collections::BTreeMap;
 
 /// Checks one prepared job. A check that cannot run counts as a problem.
@@ -28,9 +30,13 @@ pub(super) async fn check_job(
     let mut report = DryRunReport::default();
     job_cql::expect_closed_ports(access, &prepared.created.policy);
     let plan_warnings = prepared.warnings.len();
+    let refusals = consent::check_refusals(request, session, prepared);
+    if let Err(EngineError { message, hints, .. }) = &refusals {
+        report.outage_refusal = Some(OutageRefusal { text: message.clone(), hints: hints.clone() });
+    }
     let results = [
         notifier_setup::check_receivers(&request.spec.notify),
-        consent::check_refusals(request, session, prepared),
+        refusals,
         run_preflight(request, session, access, prepared).await,
     ];
     report.warnings.extend(prepared.warnings.drain(plan_warnings..).map(CheckRemark::of_job));
@@ -42,7 +48,7 @@ pub(super) async fn check_job(
     }
     let job = &prepared.created;
     if report.is_fine() && job.command.roles().argument(ArgumentRole::Keyspaces).is_some() {
-        match read_loads(access, prepared).await {
+        match report.loads.insert(read_loads(access, prepared).await) {
             Ok(loads) => report.load_bytes = Some(loads.values().sum()),
             Err(why) => report.not_checked.push(format!("the total size: {why}")),
         }
@@ -107,7 +113,11 @@ pub(super) async fn transfer_sizes(
     if !topology.new_hosts.is_empty() {
         return None;
     }
-    match read_loads(access, prepared).await {
+    let loads = match checks.and_then(|report| report.loads.clone()) {
+        Some(loads) => loads,
+        None => read_loads(access, prepared).await,
+    };
+    match loads {
         Ok(bytes) => Some(TransferSizes { bytes, is_measured: false }),
         Err(why) => {
             prepared.warnings.push(format!("the size of the transfer is unknown: {why}"));

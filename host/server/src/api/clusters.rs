@@ -16,9 +16,7 @@ use crate::{
 };
 use hyper::StatusCode;
 use quorate_engine::{ClusterChange, ClusterDefinition, KnownRing, check_cluster};
-use quorate_fleet::{
-    Cluster, Fleet, Record, Refusal, check_remote_settings, pool_of, resolve_paths,
-};
+use quorate_fleet::{Cluster, Fleet, Record, Refusal, RefusalKind, check_remote_settings, pool_of};
 use quorate_rest as rest;
 use quorate_spec::{ClusterSpec, PROTECT_SETTING, SettingValue, check_cluster_name};
 use serde_json::json;
@@ -84,9 +82,7 @@ pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {
 
 /// Names the directory of secrets in the refusal of a path, if this server would read the file.
 fn with_secrets_path(call: &Call, spec: &ClusterSpec, refusal: Refusal) -> Refusal {
-    let paths = resolve_paths(spec, |name| Ok(name.to_owned()));
-    let is_about_path = paths.is_err_and(|other| other.message == refusal.message);
-    if !is_about_path || call.state.check_leads(&pool_of(spec)).is_err() {
+    if refusal.kind != RefusalKind::InvalidPath || call.state.check_leads(&pool_of(spec)).is_err() {
         return refusal;
     }
     let secrets = call.state.directories.secrets.display();

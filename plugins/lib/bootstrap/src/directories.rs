@@ -48,11 +48,7 @@ fn run_step(
         .env("CONF_DIR", &own.paths.conf_dir);
     let output = call.titled(title).on_lost(OnLost::Again).internal().check()?.stdout.text()?;
     if ScriptReport(output).last_value("account").is_some() {
-        node.warn(&format!(
-            "found no account for Cassandra; unless it runs as root, give {} to its account with \
-             chown -R",
-            directories.join(", ")
-        ));
+        node.warn("found no account for Cassandra: chown its directories, unless it runs as root");
     }
     Ok(())
 }

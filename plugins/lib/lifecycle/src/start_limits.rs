@@ -3,7 +3,7 @@
 //! A limit is one marked line in cassandra-env.sh. It binds whoever starts Cassandra, overrides
 //! cassandra.yaml, and outlives the job, so that another job can finish the work.
 use crate::Paths;
-use quorate_confedit::{Refusal, Yaml, env};
+use quorate_confedit::{Refusal, Yaml, env, is_true};
 use quorate_sdk::{Failure, Files, Host, Node, Nodetool, OnLost, WriteOptions};
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -206,10 +206,7 @@ impl<H: Host + Files + Nodetool> StartLimits<'_, H> {
         }
         let yaml = Yaml::parse(&self.paths.read_yaml(self.node)?.0)
             .map_err(|refusal| invalid(&self.paths.yaml, &refusal))?;
-        let is_on = |key| {
-            let value = yaml.scalar(key).ok().flatten()?.to_ascii_lowercase();
-            Some(["true", "yes", "on"].contains(&value.as_str()))
-        };
+        let is_on = |key| yaml.scalar(key).ok().flatten().map(is_true);
         self.node.progress("accepting client connections again");
         match is_on("start_native_transport") {
             Some(false) => self.node.warn("CQL stays closed, because cassandra.yaml turns it off"),

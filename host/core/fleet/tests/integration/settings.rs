@@ -1,6 +1,6 @@
 //! The limits on a cluster's settings that arrive over REST.
 use crate::fixtures::cluster_spec;
-use quorate_fleet::{check_remote_settings, resolve_paths};
+use quorate_fleet::{RefusalKind, check_remote_settings, resolve_paths};
 use quorate_spec::{ClusterSpec, SECRET_FLAGS, SETTINGS, SettingKind, Spec, Targets};
 use serde_json::{Value, json};
 
@@ -15,6 +15,13 @@ fn assert_refused(key: &str, value: Value) {
     let refusal = check_remote_settings(&with(key, value.clone())).unwrap_err();
     assert!(refusal.message.starts_with(&format!("{key}: ")), "{value}: {refusal}");
     assert!(!format!("{refusal:?}").contains("hidden"), "{refusal:?}");
+}
+
+#[test]
+fn only_a_bad_path_is_refused_as_one() {
+    let kind = |key| check_remote_settings(&with(key, json!("/a"))).unwrap_err().kind;
+    assert_eq!(kind("ssh-config"), RefusalKind::InvalidPath);
+    assert_eq!(kind("notify"), RefusalKind::Invalid);
 }
 
 /// Returns the local paths of a job on this cluster.

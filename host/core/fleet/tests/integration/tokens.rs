@@ -54,6 +54,7 @@ fn hidden_cluster_looks_like_a_missing_one() {
     let caller = for_team("b", Role::Admin);
     let refusal = |clusters| fleet_of(clusters).cluster_for(&caller, "a").unwrap_err();
     assert_eq!(refusal(&["a", "b"]), refusal(&["b"]));
+    assert_eq!(refusal(&["b"]).at.as_deref(), Some("a"));
 }
 
 #[test]
