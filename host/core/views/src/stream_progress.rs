@@ -34,7 +34,8 @@ impl<K: Ord> StreamProgress<K> {
     }
 
     /// Replaces the plans for which `is_covered` holds with those that are `running`. Cassandra
-    /// stops listing a plan when it ends, so a missing one counts as complete.
+    /// stops listing a plan when it ends, so a missing one counts as complete. So do missing bytes:
+    /// a finished session stays in the list with a total of zero, until its whole plan ends.
     pub fn observe(
         &mut self,
         is_covered: impl Fn(&K) -> bool,
@@ -43,7 +44,12 @@ impl<K: Ord> StreamProgress<K> {
         for (_, count) in self.plans.iter_mut().filter(|(plan, _)| is_covered(plan)) {
             count.done = count.total;
         }
-        self.plans.extend(running);
+        for (plan, mut count) in running {
+            let known = self.plans.get(&plan).map_or(0, |earlier| earlier.total);
+            count.done = count.done.saturating_add(known.saturating_sub(count.total));
+            count.total = count.total.max(known);
+            self.plans.insert(plan, count);
+        }
     }
 
     /// Returns the plans that have bytes left.
@@ -133,6 +139,17 @@ mod tests {
         assert_eq!(step(progress, 300, Some(1)), None);
         assert_eq!(step(progress, 310, None).unwrap(), "streamed 4.0 GiB of 4.0 GiB");
         assert_eq!(step(progress, 900, None), None);
+    }
+
+    #[test]
+    fn finished_session_keeps_its_bytes() {
+        let count = |done, total| ProgressCount { done, total, left_ms: None };
+        let mut progress = StreamProgress::new(0, 60_000);
+        for first in [count(10, 300), count(0, 0), count(0, 0)] {
+            progress.observe(|_| true, [(1, first), (2, count(20, 500))]);
+        }
+        let expected = StreamUpdate::Advanced("streamed 320 B of 800 B".into(), count(320, 800));
+        assert_eq!(progress.update(1, true, true), Some(expected));
     }
 
     #[test]
