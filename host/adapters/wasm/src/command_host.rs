@@ -114,6 +114,7 @@ impl WasmCommand {
         // Only a stage with `once` gets more room, since the runs of another stage would add up.
         let value_bytes = context.targets.as_ref().map_or(0, |_| calls.job_values().size_bytes());
         let limits = self.component.limits.with_room_for_values(value_bytes);
+        let limits = limits.with_room_for_targets(context.targets.as_ref().map_or(0, Vec::len));
         let buffer = ResultBuffer::new(context.target_count);
         let is_dry_run_stage = self.manifest.dry_run_stages.contains(&context.stage);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);

@@ -103,6 +103,17 @@ impl GuestLimits {
         }
     }
 
+    /// Returns the limits of a run that works for this many targets, and may ask each of them.
+    pub(crate) fn with_room_for_targets(self, count: usize) -> Self {
+        const TARGETS_PER_LIMIT: usize = 250;
+        let factor = count.div_ceil(TARGETS_PER_LIMIT).max(1) as u64;
+        Self {
+            actions: self.actions.saturating_mul(factor),
+            journal_bytes: self.journal_bytes.saturating_mul(factor),
+            ..self
+        }
+    }
+
     /// Every limit as [`GuestLimits::set`] takes it.
     pub fn assignments(&self) -> Vec<String> {
         let Self { cpu_ms, memory_bytes, actions, request_bytes, .. } = *self;
@@ -213,6 +224,14 @@ mod tests {
             let message = exceeded.message("command restart", &GuestLimits::default());
             assert!(message.contains("command restart"), "{message}");
             assert!(message.contains(&format!("--plugin-limit {name}=VALUE")), "{message}");
+        }
+    }
+
+    #[test]
+    fn room_for_calls_grows_with_the_targets() {
+        for (count, factor) in [(0, 1), (250, 1), (251, 2), (3_000, 12)] {
+            let limits = GuestLimits::default().with_room_for_targets(count);
+            assert_eq!((limits.actions, limits.journal_bytes), (10_000 * factor, factor << 28));
         }
     }
 

@@ -14,8 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Longer than Cassandra's own limit, after which a node drops a request that has not begun.
 const STATEMENT_TIMEOUT_MS: u64 = 600_000;
 const IDLE_POLLS: usize = 1200;
-/// Half of the calls that a run may make.
+/// Half of the calls that a run may make in a small ring. In a large one, it has 40 for each node.
 const MAX_IDLE_READS: usize = 5000;
+const MAX_IDLE_READS_PER_NODE: usize = 10;
 const IDLE_PAUSE_MS: u64 = 500;
 
 /// The chosen tables and their views, on all nodes.
@@ -78,7 +79,9 @@ impl<H: Host + PeerScript + CqlChange> ClusterTables<'_, H> {
                     );
                     return Err(Failure::new("refused", why));
                 }
-                self.node.progress(&format!("waiting for the end of a TRUNCATE on {key}"));
+                if polls % 20 == 1 {
+                    self.node.progress(&format!("waiting for the end of a TRUNCATE on {key}"));
+                }
                 self.node.sleep_ms(IDLE_PAUSE_MS);
             }
         }
@@ -91,7 +94,7 @@ impl<H: Host + PeerScript + CqlChange> ClusterTables<'_, H> {
         let filled = if *done > 0 { self.filled_tables()? } else { BTreeSet::new() };
         let (count, mut reads) = (self.bases.len() as u64, 0);
         for (at, table) in self.bases.iter().enumerate() {
-            if reads > MAX_IDLE_READS {
+            if reads > MAX_IDLE_READS.max(MAX_IDLE_READS_PER_NODE * self.keys.len()) {
                 let why = format!(
                     "TRUNCATE has timed out too often, after {at} of {count} tables: run `nodetool \
                      settimeout truncate 500000` on all nodes, and retry"
