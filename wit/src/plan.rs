@@ -117,6 +117,10 @@ pub struct Stage {
     /// soon as only such stages are left, even if they fail.
     #[serde(skip_serializing_if = "is_default")]
     pub removes_backups: bool,
+    /// The job cannot succeed without a node of this stage, so the host does not advise to go on
+    /// without one. The operator can still skip it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub needs_all_nodes: bool,
     /// The minimum time between the end of the previous stage and this one, in milliseconds.
     #[serde(skip_serializing_if = "is_default")]
     pub soak_ms: u64,

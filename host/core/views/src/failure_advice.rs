@@ -80,13 +80,14 @@ fn general_advice(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String
     if view.job.in_phase(NodePhase::Failed).any(|node| Some(node) == first_node) {
         return advice;
     }
-    if view.job.next_stage().is_some() && !view.job.has_pending_stage() {
+    let may_leave_out = !view.job.needs_all_nodes();
+    if may_leave_out && view.job.next_stage().is_some() && !view.job.has_pending_stage() {
         advice.push(format!(
             "to continue without a failed node: `quorate skip {} NODE`, then `quorate continue \
              {job}`",
             view.definition.job
         ));
-    } else if has_nodes_left {
+    } else if may_leave_out && has_nodes_left {
         advice.push(format!(
             "to run the rest and leave the failed nodes as they are: `quorate continue {job}`"
         ));

@@ -47,7 +47,7 @@ pub(super) fn long_hold(view: &JobView, now: u64) -> Option<(NodeId, String)> {
     let key = view.key(first);
     // A skip would abandon a change of the ring, or the node's data, halfway.
     let is_stalled = matches!(view.notices.hold_cause(first), Some(HoldCause::Stall(_)));
-    let may_skip = view.job.policy().change.is_none() && !is_stalled;
+    let may_skip = view.job.policy().change.is_none() && !is_stalled && !view.job.needs_all_nodes();
     let advice = match is_at_work(view, first) && may_skip {
         true => format!("fix the node, or stop waiting for it with `quorate skip {job} {key}`"),
         false => format!("see `quorate explain {job} {key}`"),

@@ -343,6 +343,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     if is_store {
         plan_latest(&args, &mut stages)?;
     }
+    for stage in stages.iter_mut().filter(|stage| stage.name != "repair") {
+        stage.needs_all_nodes = options.rolls_back || options.stream.is_some();
+    }
     Ok(PlanDocument { stages })
 }
 
@@ -443,6 +446,20 @@ fn merge_warning(targets: usize, nodes: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_merge_can_do_without_a_node() {
+        for (flag, expected) in [("roll-back", true), ("stream", true), ("other-ring", false)] {
+            let given = serde_json::json!({
+                "tag": "t", "store": "file:///b", "table": ["shop"], flag: true,
+            });
+            let arguments = serde_json::from_value(given).unwrap();
+            for stage in plan(&PlanContext { arguments, ..PlanContext::default() }).unwrap().stages
+            {
+                assert_eq!(stage.needs_all_nodes, expected && stage.name != "repair", "{flag}");
+            }
+        }
+    }
 
     #[test]
     fn only_a_streamed_load_is_monitored() {

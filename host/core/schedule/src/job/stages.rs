@@ -16,6 +16,11 @@ impl Job {
         self.policy.stages.get(self.state.stages.len().checked_sub(1)?)
     }
 
+    /// Returns `true` if the present stage says that the job cannot do without any of its nodes.
+    pub fn needs_all_nodes(&self) -> bool {
+        self.stage().is_some_and(|stage| stage.planned.needs_all_nodes)
+    }
+
     /// The first stage that hasn't begun.
     pub fn next_stage(&self) -> Option<&StagePolicy> {
         self.policy.stages.get(self.state.stages.len())

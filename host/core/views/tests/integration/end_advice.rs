@@ -86,6 +86,19 @@ fn other_refusal_offers_retry_and_new_job() {
 }
 
 #[test]
+fn stage_that_needs_all_nodes_offers_no_skip() {
+    for needs_all in [false, true] {
+        let stages =
+            serde_json::json!([{"name": "a", "needs-all-nodes": needs_all}, {"name": "b"}]);
+        let view =
+            ended_under(with_stages(Policy::default(), stages), Outcome::failed("exit", "no"));
+        let text = end_paragraph(&view, view.job.end());
+        assert!(text.contains("--retry-failed"), "{text}");
+        assert_eq!(text.contains("quorate skip"), !needs_all, "{text}");
+    }
+}
+
+#[test]
 fn refusal_that_asks_for_retry_offers_no_new_start() {
     let stages = serde_json::json!([{"name": "first", "cluster-change": "create"}]);
     let mut creation = with_stages(Policy::default(), stages);

@@ -48,8 +48,11 @@ pub(super) fn recovery_error(view: &JobView, why: RecoveryError) -> EngineError 
         }
         RecoveryError::NothingLeft if view.job.next_stage().is_some() => {
             let what = format!("job {job} cannot begin its next stage, because a node has failed");
-            or_again(EngineError::unreadable(what).hint(show))
-                .hint(format!("to continue without that node: quorate skip {job} NODE"))
+            let error = or_again(EngineError::unreadable(what).hint(show));
+            if view.job.needs_all_nodes() {
+                return error;
+            }
+            error.hint(format!("to continue without that node: quorate skip {job} NODE"))
         }
         RecoveryError::NothingLeft => or_again(
             EngineError::unreadable(format!("job {job} has nothing left to run")).hint(show),

@@ -129,9 +129,10 @@ pub(super) fn for_node(task: &Task, view: &JobView, node: NodeId) -> Markup {
          its command may still run."
     );
     let is_open = !matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
+    let may_leave_out = is_open && !view.job.needs_all_nodes();
     html! {
         @if is_open && phase == Some(NodePhase::Failed) && view.job.may_retry(node) { (retry) }
-        @if is_open && matches!(phase, Some(NodePhase::Waiting | NodePhase::Failed)) {
+        @if may_leave_out && matches!(phase, Some(NodePhase::Waiting | NodePhase::Failed)) {
             (action("Skip", "skip", format!("The job will leave {name} as it is.")))
         }
         @if is_open && matches!(phase, Some(NodePhase::Running | NodePhase::Confirming)) {
