@@ -3,14 +3,13 @@ use crate::{
     compatibility, local_snapshot,
     node_restore::{NodeRestore, RestoreHost, as_paths},
     preview,
-    ring_digest::digest,
     schema_report::with_snapshot,
     stages::Source,
     table_schema::TableSchema,
 };
 use quorate_backup_store::{Acceptance, Backup, Damage, Part, Store};
 use quorate_lifecycle::Release;
-use quorate_membership::text;
+use quorate_membership::text::{self, digest};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, part_name, place};
 use quorate_sdk::{Failure, Outcome, Remedy};
 use std::collections::BTreeMap;

@@ -3,6 +3,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod bulk_load;
+mod client_writes;
 mod compatibility;
 mod download;
 mod formats;
@@ -43,6 +44,7 @@ quorate_sdk::export_command!(
     run: run,
     optional_jmx: [
         beans::AUTO_REPAIR,
+        beans::FAILURE_DETECTOR,
         beans::KEYSPACE_SIZES,
         beans::STORAGE_PROXY,
         beans::STORAGE_SERVICE,

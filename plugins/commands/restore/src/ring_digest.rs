@@ -1,12 +1,7 @@
 //! Short digests by which stages and jobs compare a node's ranges.
+use quorate_membership::text::digest;
 use quorate_sdk::{Failure, Host, Replicas};
 use std::collections::BTreeMap;
-
-/// Returns the FNV-1a hash of a text. Snapshots store it, so it must not change.
-pub(crate) fn digest(text: &str) -> String {
-    let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-    format!("{:016x}", text.bytes().fold(0xcbf2_9ce4_8422_2325, step))
-}
 
 /// Returns `KEYSPACE DIGEST` for each keyspace, from the node's primary ranges and their replicas.
 /// Those count by their host ids, which outlast a change of address.

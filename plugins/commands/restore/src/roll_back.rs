@@ -3,15 +3,16 @@
 //! No node returns to an earlier stage, and `load` needs the value of a finished `truncate`. So no
 //! truncation follows a load.
 use crate::{
+    client_writes::{self, NodeWrites},
     node_restore::{NodeRestore, RestoreHost},
-    ring_digest::{digest, ring_lines},
+    ring_digest::ring_lines,
     schema_report::SchemaReport,
     stages::table_flags,
     table_metrics::{Counts, TableMetric, WRITES, growth, has_client_writes, read_both, total},
     truncation::ClusterTables,
 };
 use quorate_lifecycle::clear_snapshot;
-use quorate_membership::nodes;
+use quorate_membership::{nodes, text::digest};
 use quorate_node_data::{Origin, answer};
 use quorate_repair::embedded;
 use quorate_sdk::{Condition, CqlOptions, Failure, Node, Outcome, Remedy, ResultNote};
@@ -20,8 +21,8 @@ use quorate_sdk::{Condition, CqlOptions, Failure, Node, Outcome, Remedy, ResultN
 const MAX_REPAIRED_NAMES: usize = 25;
 const WAIT_MS: u64 = 30_000;
 
-/// The generation of a node's process, and its writes to all chosen tables and to their counters.
-type WriteCounts = (Option<u64>, [Counts; 2]);
+/// The generation of a node's process, and its writes.
+type WriteCounts = (Option<u64>, NodeWrites);
 
 /// Refuses early what would keep the tables from being truncated.
 pub(crate) fn check_cluster(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
@@ -114,11 +115,14 @@ impl<H: RestoreHost> RollBack<'_, H> {
     /// Leaves out the views, to which only Cassandra itself writes.
     fn write_counts(&self, report: &SchemaReport) -> Result<WriteCounts, Failure> {
         let (node, tables, counters) = (self.0.node, report.base_tables(), report.counter_tables());
-        let counts = read_both(node, &node.facts().key, WRITES, &tables)?;
-        let of_counters = tables.iter().zip(&counts).filter(|(name, _)| counters.contains(name));
-        let generation = node.refresh()?.live.and_then(|live| live.generation);
-        let of_counters = total(of_counters.map(|(_, count)| *count));
-        Ok((generation, [total(counts), of_counters]))
+        let sums = |counts: Vec<Counts>| {
+            let named = tables.iter().zip(&counts).filter(|(name, _)| counters.contains(name));
+            let of_counters = total(named.map(|(_, count)| *count));
+            [total(counts), of_counters]
+        };
+        let writes = sums(read_both(node, &node.facts().key, WRITES, &tables)?);
+        let of_clients = client_writes::read(node, &tables).map(sums);
+        Ok((node.refresh()?.live.and_then(|live| live.generation), (writes, of_clients)))
     }
 
     pub(crate) fn snapshot(&self) -> Result<Outcome, Failure> {
@@ -238,9 +242,15 @@ impl<H: RestoreHost> RollBack<'_, H> {
             )?;
         }
         let before = node.value_of::<WriteCounts>("snapshot", &node.facts().key)?.value;
+        let of_clients = before.and_then(|(_, (_, of_clients))| of_clients);
+        let of_clients = of_clients.filter(|_| client_writes::wait_until_counted(node).is_some());
         let (generation, now) = self.write_counts(&report)?;
+        let grown =
+            |(old, new): ([Counts; 2], [Counts; 2])| [0, 1].map(|at| growth(old[at], new[at]));
         match before.filter(|(old, _)| *old == generation) {
-            Some((_, before)) => node.set_value(&[0, 1].map(|at| growth(before[at], now[at])))?,
+            Some((_, (writes, _))) => {
+                node.set_value(&(grown((writes, now.0)), of_clients.zip(now.1).map(grown)))?;
+            }
             None => report_problem(
                 node,
                 "the node restarted during the roll-back, so writes cannot be ruled out. A counter \
@@ -262,36 +272,7 @@ fn report_problem(node: &Node<impl RestoreHost>, problem: &str) -> Result<(), Fa
 /// Reports the writes that the runs of `verify` have counted. A read repair does no harm once all
 /// nodes were empty, because it can copy only restored rows.
 pub(crate) fn report_writes(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
-    let runs = node.values::<[Counts; 2]>("verify")?;
-    let growths = Vec::from_iter(runs.into_iter().filter_map(|run| run.value));
-    describe_writes(&growths).map_or(Ok(()), |problem| report_problem(node, problem))
-}
-
-fn describe_writes(growths: &[[Counts; 2]]) -> Option<&'static str> {
-    let [any, counters] =
-        [0, 1].map(|at| has_client_writes(total(growths.iter().map(|node| node[at]))));
-    if counters {
-        return Some(
-            "counters were written during the roll-back, and may have lost their restored value. \
-             No repair corrects that",
-        );
-    }
-    any.then_some(
-        "writes or read repairs arrived during the roll-back. Each write is lost, or hides the \
-         restored row",
-    )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::describe_writes;
-
-    #[test]
-    fn writes_counters_and_read_repairs_are_told_apart() {
-        let describe =
-            |all, counters| describe_writes(&[[[0, 5], [0, 2]], [[all, 0], [counters, 0]]]);
-        assert_eq!([describe(0, 0), describe(5, 2)], [None; 2]);
-        assert!(describe(6, 2).unwrap().starts_with("writes"));
-        assert!(describe(6, 3).unwrap().starts_with("counters"));
-    }
+    let runs = node.values::<NodeWrites>("verify")?;
+    let growths = Vec::from_iter(runs.into_iter().map(|run| run.value.unwrap_or_default()));
+    client_writes::describe(&growths).map_or(Ok(()), |problem| report_problem(node, problem))
 }

@@ -13,6 +13,10 @@ pub(crate) enum TableMetric {
     Writes,
     /// The read repairs that the node has sent to replicas. nodetool does not show them.
     ReadRepairs,
+    /// The writes that the node has coordinated, without the conditional ones.
+    CoordinatedWrites,
+    /// The conditional writes that the node has applied.
+    PaxosCommits,
     Sstables,
     /// The cells and deletions that are not flushed.
     MemtableCells,
@@ -24,6 +28,8 @@ impl TableMetric {
         match self {
             Self::Writes => ("WriteLatency", "Count", Some("Local write count")),
             Self::ReadRepairs => ("ReadRepairRequests", "Count", None),
+            Self::CoordinatedWrites => ("CoordinatorWriteLatency", "Count", None),
+            Self::PaxosCommits => ("CasCommitLatency", "Count", None),
             Self::Sstables => ("LiveSSTableCount", "Value", Some("SSTable count")),
             Self::MemtableCells => ("MemtableColumnsCount", "Value", Some("Memtable cell count")),
         }
@@ -57,6 +63,9 @@ impl TableMetric {
 pub(crate) type Counts = [u64; 2];
 
 pub(crate) const WRITES: [TableMetric; 2] = [TableMetric::Writes, TableMetric::ReadRepairs];
+/// Only for [`read_over_jmx`], because an unknown count must not pass as zero.
+pub(crate) const CLIENT_WRITES: [TableMetric; 2] =
+    [TableMetric::CoordinatedWrites, TableMetric::PaxosCommits];
 /// In this order, a flush between the two reads hides no row.
 pub(crate) const ROWS: [TableMetric; 2] = [TableMetric::MemtableCells, TableMetric::Sstables];
 
@@ -67,12 +76,22 @@ pub(crate) fn read_both(
     metrics: [TableMetric; 2],
     tables: &[String],
 ) -> Result<Vec<Counts>, Failure> {
-    let attributes = metrics.map(|metric| metric.attributes(tables)).concat();
-    let numbers = match over_jmx(node, key, &attributes) {
-        Some(numbers) => numbers,
-        None => [metrics[0].read(node, key, tables)?, metrics[1].read(node, key, tables)?].concat(),
-    };
-    Ok((0..tables.len()).map(|at| [numbers[at], numbers[tables.len() + at]]).collect())
+    if let Some(counts) = read_over_jmx(node, key, metrics, tables) {
+        return Ok(counts);
+    }
+    let first = metrics[0].read(node, key, tables)?;
+    Ok(first.into_iter().zip(metrics[1].read(node, key, tables)?).map(Counts::from).collect())
+}
+
+/// Like [`read_both`]; `None` unless JMX shows all numbers.
+pub(crate) fn read_over_jmx(
+    node: &Node<impl Host>,
+    key: &str,
+    metrics: [TableMetric; 2],
+    tables: &[String],
+) -> Option<Vec<Counts>> {
+    let numbers = over_jmx(node, key, &metrics.map(|metric| metric.attributes(tables)).concat())?;
+    Some((0..tables.len()).map(|at| [numbers[at], numbers[tables.len() + at]]).collect())
 }
 
 pub(crate) fn total(counts: impl IntoIterator<Item = Counts>) -> Counts {

@@ -1,4 +1,5 @@
 //! The JSON records that describe a backup in the store.
+use quorate_membership::text::digest;
 use quorate_node_data::{FileList, STORE_FORMAT};
 use quorate_sdk::NodeFacts;
 use serde::{Deserialize, Serialize};
@@ -122,9 +123,7 @@ impl Coverage {
             return Self::DataCenters(present);
         }
         let names = BTreeSet::from_iter(records.iter().flat_map(|it| &it.part).map(|it| &it.name));
-        let fnv = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-        let hash = names.iter().flat_map(|name| name.bytes()).fold(0xcbf2_9ce4_8422_2325, fnv);
-        Self::Nodes(format!("{hash:016x}"))
+        Self::Nodes(digest(&String::from_iter(names.into_iter().cloned())))
     }
 }
 

@@ -3,6 +3,7 @@
 //! A retry resumes from the record. Later stages take it as proof, because the end of a stage
 //! proves nothing: the operator may have skipped a node, or added one with another job.
 use crate::replication::Replication;
+use quorate_membership::text::digest;
 use quorate_sdk::{Failure, Host, Node, NodeFacts, OnLost, PeerScript, Script};
 
 const SCRIPT: &str = include_str!("record.sh");
@@ -39,11 +40,9 @@ impl WorkRecord {
 }
 
 /// Returns the line for a step on a keyspace, which a change of its replication invalidates. It is
-/// a hash (FNV-1a), so that the record of many keyspaces fits into the output of one call.
+/// a hash, so that the record of many keyspaces fits into the output of one call.
 pub(crate) fn keyspace_line(step: &str, keyspace: &Replication) -> String {
-    let mix = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
-    let hash = step.bytes().chain(keyspace.statement().bytes()).fold(0xcbf2_9ce4_8422_2325, mix);
-    format!("{hash:016x}")
+    digest(&format!("{step}{}", keyspace.statement()))
 }
 
 fn file_name(node: &Node<impl Host>, owner: &NodeFacts) -> String {

@@ -12,6 +12,12 @@ pub fn bytes(count: u64) -> String {
     format!("{}.{} {unit}", tenths / 10, tenths % 10)
 }
 
+/// Returns the FNV-1a hash of a text in hex. Nodes and stores keep it, so it must not change.
+pub fn digest(text: &str) -> String {
+    let step = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    format!("{:016x}", text.bytes().fold(0xcbf2_9ce4_8422_2325, step))
+}
+
 /// Adds up the lines `size NAME BYTES` of a script's output, as in `logs 12 B, shop 1.5 GiB`.
 pub fn sizes(output: &str) -> String {
     let mut sums = std::collections::BTreeMap::<&str, u64>::new();
