@@ -156,7 +156,7 @@ upload_data() {
         [ ! -s "$place/$aside/names" ] || transfer "$place/$aside/data" data
     done <"$work/places"
     # The command may have succeeded with the files that were left.
-    [ ! -f "$work/given-up" ] || fail "the snapshot $TAG was given up during its upload"
+    [ ! -f "$work/given-up" ] || fail "the snapshot $TAG was deleted during its upload"
 }
 
 sum_up() {

@@ -5,9 +5,9 @@ use crate::{
 };
 use quorate_lifecycle::DirectorySettings;
 use quorate_node_data::{BackupManifest, FileList, Transfer, answer, place};
-use quorate_sdk::{Failure, Host, Nodetool, Outcome, Replicas, Script};
+use quorate_sdk::{Cql, Failure, Host, Nodetool, Outcome, Replicas, Script};
 
-pub(crate) fn take_snapshot<H: Host + Nodetool + Replicas + Script>(
+pub(crate) fn take_snapshot<H: Cql + Host + Nodetool + Replicas + Script>(
     snapshot: &NodeSnapshot<'_, H>,
     scope: &Transfer,
     settings: &DirectorySettings,
@@ -18,7 +18,7 @@ pub(crate) fn take_snapshot<H: Host + Nodetool + Replicas + Script>(
 }
 
 /// Uploads the files and then the manifest, unless an earlier attempt has.
-pub(crate) fn upload<H: Host + Nodetool + Replicas + Script>(
+pub(crate) fn upload<H: Cql + Host + Nodetool + Replicas + Script>(
     snapshot: &NodeSnapshot<'_, H>,
     command: &str,
     scope: &Transfer,

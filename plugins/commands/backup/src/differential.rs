@@ -1,8 +1,8 @@
 //! The stages of `backup --store`.
-use crate::snapshot::{NodeSnapshot, SCRIPT, UploadResult, corrupt_files};
+use crate::snapshot::{NodeSnapshot, UploadResult, corrupt_files, script_for};
 use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
-    StartRecord, Store, to_json_line,
+    StartAdditions, StartRecord, Store, to_json_line,
 };
 use quorate_lifecycle::{DirectorySettings, Line, Release, TableChoice, beans::BeanReader};
 use quorate_membership::{nodes::is_member, text::bytes};
@@ -63,6 +63,7 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
         has_schema: schema.is_ok(),
     };
     let inventory = store.inventory()?;
+    store.save_drill_damage(&inventory)?;
     let quorate_sdk::BackupContext { ring, replication, .. } = node.host().backup_context()?;
     let rings = inventory.rings();
     if !rings.is_empty() && !rings.contains(&OWN_RING) {
@@ -71,16 +72,13 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
              keeps them, unless it has --all-rings",
         );
     }
-    // `StartRecord` is released, and cannot gain a field.
-    let mut added = format!("{{\"label\":{},", to_json_line(&label)?.trim_end());
+    let mut additions =
+        StartAdditions { label: Some(label.into()), ring: Some(ring), ..Default::default() };
     if !store.is_single() {
-        let all = BTreeSet::from_iter(members.iter().map(|member| member.data_center.clone()));
-        for (key, names) in [("data-centers", data_centers), ("ring-data-centers", all)] {
-            added += &format!("\"{key}\":{},", to_json_line(&names)?.trim_end());
-        }
+        additions.data_centers = data_centers;
+        additions.ring_data_centers.extend(members.iter().map(|member| member.data_center.clone()));
     }
-    let mut input =
-        inventory.start_line(&start, ring)?.replacen('{', &added, 1) + &to_json_line(&members)?;
+    let mut input = inventory.start_line(&start, additions)? + &to_json_line(&members)?;
     if let Ok(schema) = &schema {
         input += &to_json_line(schema)?;
         input.extend(schema.iter().flat_map(|object| [&object.statements, "\n\n"]));
@@ -146,13 +144,7 @@ pub(crate) struct NodeUpload<'a, H> {
 impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
-        let script = [
-            RECORDS,
-            quorate_node_data::CHECK_SSTABLES_SCRIPT,
-            SCRIPT,
-            include_str!("differential.sh"),
-        ]
-        .concat();
+        let script = [RECORDS, &script_for(name), include_str!("differential.sh")].concat();
         self.own_store.step(&script, name, directories).env("TAG", tag)
     }
 

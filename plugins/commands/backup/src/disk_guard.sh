@@ -1,4 +1,4 @@
-# Gives up a snapshot before it fills a disk. Takes the backup's work directory, and ends when that
+# Deletes a snapshot before it fills a disk. Takes the backup's work directory, and ends when that
 # is gone. It runs by itself, since a snapshot also grows while its node waits, or quorate is dead.
 # Another script holds this text in a here-document.
 work=$1

@@ -9,6 +9,7 @@ mod preview;
 mod purge;
 mod snapshot;
 mod stages;
+mod views;
 
 pub use logic::run;
 pub use stages::{manifest, plan};

@@ -91,7 +91,7 @@ fn clear_old_snapshots<H: Host + Nodetool + Script + Files + Backups>(
     }
 }
 
-fn run_with_command<H: Host + Nodetool + Replicas + Script + Files + Backups>(
+fn run_with_command<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups>(
     node: &Node<H>,
     args: &Args,
     tag: String,

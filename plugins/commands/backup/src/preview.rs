@@ -1,14 +1,14 @@
 //! The stage of a dry run, which changes nothing on the node or in the store.
-use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method};
+use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method, views::add_views};
 use quorate_lifecycle::TableChoice;
 use quorate_membership::text;
-use quorate_node_data::{Transfer, answer, step};
-use quorate_sdk::{Failure, Files, Host, Nodetool, Outcome, Replicas, Script};
+use quorate_node_data::{Transfer, answer, query_views, step};
+use quorate_sdk::{Cql, Failure, Files, Host, Nodetool, Outcome, Replicas, Script};
 
 const SCRIPT: &str = include_str!("preview.sh");
 
 /// Checks the node, the chosen names and the store. Returns the sizes of the keyspaces.
-pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files>(
+pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files + Cql>(
     snapshot: &NodeSnapshot<'_, H>,
     scope: &Transfer,
     method: &Method<'_>,
@@ -18,6 +18,9 @@ pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files>(
         return Ok(Outcome::skipped("the node is joining, and owns no data"));
     }
     snapshot.ask_origin()?;
+    // A dry run takes no snapshot, so without CQL its sizes lack the views.
+    let views = if scope.tables.is_empty() { None } else { query_views(node.host()).ok() };
+    let scope = &add_views(scope, views.unwrap_or_default());
     let call = step(node, SCRIPT, "measure_tables", &snapshot.directories);
     let output = answer(call.env("WANTED", scope.names().join(" ")))?;
     let found = output.lines().filter_map(|line| line.strip_prefix("has "));

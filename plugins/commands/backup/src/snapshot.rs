@@ -1,12 +1,21 @@
 //! Takes and clears the snapshot of one node.
+use crate::views::with_views;
 use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, CHECK_SSTABLES_SCRIPT, Origin, Transfer, answer, step};
-use quorate_sdk::{Call, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script};
+use quorate_sdk::{
+    Call, Cql, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script,
+};
 
-pub(crate) const SCRIPT: &str = concat!(
-    include_str!("backup.sh"),
-    concat!("print_disk_guard() {\ncat <<'END'\n", include_str!("disk_guard.sh"), "END\n}\n"),
-);
+const DISK_GUARD: &str =
+    concat!("print_disk_guard() {\ncat <<'END'\n", include_str!("disk_guard.sh"), "END\n}\n");
+/// The steps that call `guard_disks`.
+const GUARDING_STEPS: [&str; 3] = ["note_snapshot", "upload_data", "upload_once"];
+
+/// Returns the shell functions for a step on the snapshot.
+pub(crate) fn script_for(step: &str) -> String {
+    let guard = if GUARDING_STEPS.contains(&step) { DISK_GUARD } else { "" };
+    [CHECK_SSTABLES_SCRIPT, include_str!("backup.sh"), guard].concat()
+}
 
 /// The result of a node's upload.
 pub(crate) struct UploadResult {
@@ -27,10 +36,9 @@ pub(crate) struct NodeSnapshot<'a, H> {
     pub(crate) directories: Vec<String>,
 }
 
-impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script + Cql> NodeSnapshot<'_, H> {
     pub(crate) fn step(&self, name: &str) -> Call<'_> {
-        let script = [CHECK_SSTABLES_SCRIPT, SCRIPT].concat();
-        step(self.node, &script, name, &self.directories).env("TAG", &self.tag)
+        step(self.node, &script_for(name), name, &self.directories).env("TAG", &self.tag)
     }
 
     pub(crate) fn ask_origin(&self) -> Result<Origin, Failure> {
@@ -72,6 +80,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
             clear_snapshot(self.node, &self.tag, &self.directories)?;
         }
         self.node.progress("taking the snapshot");
+        let scope = &with_views(self.node, &self.tag, &self.directories, scope)?;
         for selection in selections(scope, extra) {
             let words = ["snapshot", "-t", &self.tag].map(String::from);
             self.node.nodetool(words.into_iter().chain(selection)).check()?;
@@ -122,7 +131,7 @@ impl<H: Host + Nodetool + Replicas + Script> NodeSnapshot<'_, H> {
             && let Some(why) = output.lines().find_map(|line| line.strip_prefix("given up: "))
         {
             let text = format!(
-                "the node gave up the snapshot {tag} before it filled the disk: {why}. Make a new \
+                "the node deleted the snapshot {tag} before it filled the disk: {why}. Make a new \
                  backup, with more free space, or a higher --bandwidth or --transfers"
             );
             return Failure::new("disk", text);

@@ -320,8 +320,45 @@ fn stale_digest_passes_only_with_good_chunks() {
     }
 }
 
+/// A chunk has four bytes. The scrub wrote `one`, `two` and `two`, and went back to after `tw`.
 #[test]
-fn snapshot_is_given_up_only_if_it_fills_the_disk() {
+fn stale_digest_of_uncompressed_table_needs_good_chunks() {
+    let (machine, one, two) = (Machine::default(), r"\370\027\250\237", r"\226\027\010\164");
+    let cases = [
+        (r"one\ntwone\none\n", "ok"),
+        (r"one\none\none\n", "ok"),
+        (r"onf\ntwone\none\n", "corrupt"),
+        (r"one\ntwonf\none\n", "corrupt"),
+        (r"one\ntwone\nonf\n", "corrupt"),
+        (r"one\ntwone\n", "corrupt"),
+        (r"one\ntw", "corrupt"),
+    ];
+    for (at, (data, _)) in cases.iter().enumerate() {
+        machine.sh(&format!(
+            r"printf '{data}' >{at}-Data.db; printf 1 >{at}-Digest.crc32; echo {at}-Data.db >>names
+            printf '\0\0\0\4{one}{two}{two}{one}{one}\0\0\0\0' >{at}-CRC.db"
+        ));
+    }
+    let script = quorate_node_data::CHECK_SSTABLES_SCRIPT;
+    let output = machine.sh(&format!("work=.\n{script}check_sstables names | cut -c 66-"));
+    assert_eq!(Vec::from_iter(output.lines()), cases.map(|(_, verdict)| verdict));
+}
+
+#[test]
+fn table_is_saved_with_its_views() {
+    for tables in [json!(["shop.carts"]), json!(["shop.carts", "shop.of_carts"])] {
+        let machine = Machine::default();
+        machine.sh(r#"for base in carts carts2; do mkdir d1/shop/of_$base-02
+            echo "CREATE MATERIALIZED VIEW shop.of_$base AS SELECT *
+                FROM shop.\"$base\" WHERE v IS NOT NULL" >d1/shop/of_$base-02/schema.cql; done"#);
+        let given = args([("upload", json!(UPLOAD)), ("table", tables)]);
+        run(&machine.node("snapshot"), &given).unwrap();
+        assert_eq!(machine.sh("sed -n 's/.* -kt //p' calls"), "shop.carts,shop.of_carts");
+    }
+}
+
+#[test]
+fn snapshot_is_deleted_only_if_it_fills_the_disk() {
     for (size_and_free, code) in
         [("1000 0 50", Some("disk")), ("400 0 50", None), ("9000 0 200", None)]
     {

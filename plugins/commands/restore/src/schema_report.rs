@@ -9,13 +9,10 @@ use crate::{
 use quorate_lifecycle::with_schema_snapshot;
 use quorate_membership::text::utc;
 use quorate_node_data::answer;
-use quorate_sdk::{
-    Call, Cql, CqlOptions, Failure, Files, Host, Node, Nodetool, ResultNote, Script,
-};
+use quorate_sdk::{Call, Cql, Failure, Files, Host, Node, Nodetool, ResultNote, Script};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MAX_REPORT_BYTES: u64 = 16 << 20;
-const VIEWS: &str = "SELECT keyspace_name, view_name, base_table_name FROM system_schema.views";
 
 /// The maximum number of differences or tables that one message names.
 const MAX_NAMED: usize = 3;
@@ -87,13 +84,8 @@ impl SchemaReport {
 
     /// Reads the views over CQL, for a release whose snapshots show them as tables.
     pub(crate) fn query_views(&mut self, host: &impl Cql) {
-        match host.query(VIEWS, &CqlOptions::default()) {
-            Ok(answer) => self.queried_views.extend(answer.rows.iter().filter_map(|row| {
-                let name = |at: usize| {
-                    Some(format!("{}.{}", row.first()?.as_str()?, row.get(at)?.as_str()?))
-                };
-                name(1).zip(name(2))
-            })),
+        match quorate_node_data::query_views(host) {
+            Ok(views) => self.queried_views = views,
             Err(error) => self.views_error = Some(error.message),
         }
     }

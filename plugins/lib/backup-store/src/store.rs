@@ -3,7 +3,7 @@ use crate::{
     Part,
     url::{StoreUrl, path_component},
 };
-use quorate_node_data::{answer, step};
+use quorate_node_data::{Transfer, answer, step};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, ArgumentRole, Call, Failure, Files, Host, Node, Script, argument,
 };
@@ -64,11 +64,7 @@ impl StoreOptions {
     /// A value is invalid (code `usage`).
     pub fn read(args: &Args) -> Result<Option<Self>, Failure> {
         let bandwidth = args.text("bandwidth")?.unwrap_or("off");
-        let number = bandwidth.strip_suffix(['K', 'M', 'G']).filter(|it| !it.starts_with('+'));
-        if bandwidth != "off" && !number.is_some_and(|it| it.parse().is_ok_and(|n: u32| n > 0)) {
-            let why = "--bandwidth takes a whole number with K, M or G, such as 50M, or off";
-            return Err(Failure::usage(why).for_argument("bandwidth"));
-        }
+        Transfer::bytes_per_second(args)?;
         let urls = args.text("store")?.map(StoreUrl::parse_all).transpose()?;
         let key_handle = args.text(KEY_FLAG)?.map(String::from);
         if urls.is_none() && key_handle.is_some() {

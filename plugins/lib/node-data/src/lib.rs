@@ -9,6 +9,7 @@ mod steps;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod transfer;
+mod views;
 
 pub use identity::{Identity, is_counter_host_id};
 pub use manifest::{
@@ -16,3 +17,4 @@ pub use manifest::{
 };
 pub use steps::{CHECK_SSTABLES_SCRIPT, answer, step};
 pub use transfer::Transfer;
+pub use views::query_views;

@@ -40,7 +40,7 @@ impl Transfer {
     /// Those of [`Self::read`].
     pub fn stage(context: &PlanContext, is_store: bool, base: Stage) -> Result<Stage, Failure> {
         let args = Args::new(context.arguments.clone());
-        let limit = bytes_per_second(&args)?.filter(|_| is_store);
+        let limit = if is_store { Self::bytes_per_second(&args)? } else { None };
         let max_concurrency = match (args.integer("transfers")?, limit) {
             (Some(_), _) => Some(Self::read(&args)?.nodes),
             (None, Some(_)) => None,
@@ -53,9 +53,9 @@ impl Transfer {
     /// Makes `base` a stage of transfers that only `--bandwidth` limits.
     ///
     /// # Errors
-    /// That argument is no text.
+    /// That argument is invalid.
     pub fn unlimited_stage(context: &PlanContext, base: Stage) -> Result<Stage, Failure> {
-        let limit = bytes_per_second(&Args::new(context.arguments.clone()))?;
+        let limit = Self::bytes_per_second(&Args::new(context.arguments.clone()))?;
         Ok(Stage { transfer: Some(DataTransfer::new(limit)), ..base })
     }
 
@@ -108,12 +108,21 @@ impl Transfer {
                 .for_argument("transfers")),
         }
     }
-}
 
-/// Returns the limit of `--bandwidth`; `None` if it is `off` or absent.
-fn bytes_per_second(args: &Args) -> Result<Option<u64>, Failure> {
-    let text = args.text("bandwidth")?.unwrap_or_default();
-    Ok([('K', 10), ('M', 20), ('G', 30)].into_iter().find_map(|(unit, shift)| {
-        Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) << shift)
-    }))
+    /// Returns the limit of `--bandwidth`; `None` if it is `off` or absent.
+    ///
+    /// # Errors
+    /// The value is no rate (code `usage`).
+    pub fn bytes_per_second(args: &Args) -> Result<Option<u64>, Failure> {
+        let Some(text) = args.text("bandwidth")?.filter(|text| *text != "off") else {
+            return Ok(None);
+        };
+        let rate = [('K', 10), ('M', 20), ('G', 30)].into_iter().find_map(|(unit, shift)| {
+            Some(u64::from(text.strip_suffix(unit)?.parse::<u32>().ok()?) << shift)
+        });
+        rate.filter(|rate| *rate > 0 && !text.starts_with('+')).map(Some).ok_or_else(|| {
+            let why = "--bandwidth takes a whole number with K, M or G, such as 50M, or off";
+            Failure::usage(why).for_argument("bandwidth")
+        })
+    }
 }
