@@ -79,33 +79,57 @@ until_lists_are_read() {
     fail "cannot read the lists of $PART: $(tail -n 1 "$scratch/list-error")"
 }
 
-# Sets $pin to the name of a finished copy of TAG, or to nothing. No purge removes the copy of a pin
-# that is in force, so that one comes first.
-find_pin() {
+# Sets $pins to the names of the finished copies of TAG. No purge removes the copy of a pin that is
+# in force, so those come first.
+find_pins() {
     run_rclone_if_found lsf --files-only --include "/$TAG@*" "$root/index" >"$scratch/pin-records"
-    pin=$(awk '{ present[$0] = 1 }
-        sub(/\.started\.json$/, "") && /@[0-9a-f]+$/ { names[$0] = 1 }
+    pins=$(awk '{ present[$0] = 1 }
+        sub(/\.started\.json$/, "") && /^[^@]*@[0-9a-f]+$/ { names[$0] = 1 }
         END {
-            for (name in names)
-                if ((name ".finished.json") in present && (!best || (best ".unpinned.json") in present)) best = name
-            print best
+            for (name in names) {
+                if (!((name ".finished.json") in present)) continue
+                if ((name ".unpinned.json") in present) all = all " " name
+                else all = name " " all
+            }
+            print all
         }' "$scratch/pin-records")
 }
 
-# add_pinned_part PART LOCAL_DIRECTORY: takes manifest and list from a pin if one is missing.
-add_pinned_part() {
-    [ ! -f "$2/$TAG.json" ] || [ ! -f "$2/$TAG.txt" ] || return 0
-    find_pin
-    [ -n "$pin" ] || return 0
-    get_directory "lists/$1" "$2" --include "/$pin.json" --include "/$pin.txt"
-    for ending in json txt; do [ ! -f "$2/$pin.$ending" ] || mv "$2/$pin.$ending" "$2/$TAG.$ending"; done
+# has_digest FILE SHA256: if the digest is empty, the file only has to exist.
+has_digest() { [ -f "$1" ] && { [ -z "$2" ] || [ "$(sha256_of "$1")" = "$2" ]; }; }
+
+is_good_part() {
+    has_digest "$1/$TAG.json" "${MANIFEST_SHA256-}" && has_digest "$1/$TAG.txt" "${LIST_SHA256-}"
 }
 
-# add_pinned_document LOCAL_DIRECTORY NAME: does the same for a file of backups/TAG.
+# add_pinned_part PART LOCAL_DIRECTORY: takes manifest and list from a pin if one of them is bad.
+add_pinned_part() {
+    if is_good_part "$2"; then return; fi
+    find_pins
+    for pin in $pins; do
+        get_directory "lists/$1" "$scratch/pinned" --include "/$pin.json" --include "/$pin.txt"
+        for ending in json txt; do
+            [ ! -f "$scratch/pinned/$pin.$ending" ] || mv "$scratch/pinned/$pin.$ending" "$2/$TAG.$ending"
+            if is_good_part "$2"; then return; fi
+        done
+    done
+}
+
+# is_good_document LOCAL_DIRECTORY NAME [SHA256]: checks a file against the digest or SHA256SUMS.
+is_good_document() {
+    : >>"$1/SHA256SUMS"
+    expected=${3:-$(awk -v name="$2" '$2 == name { print $1 }' "$1/SHA256SUMS")}
+    has_digest "$1/$2" "${expected:-none}"
+}
+
+# add_pinned_document LOCAL_DIRECTORY NAME [SHA256]: takes a bad file of backups/TAG from a pin.
 add_pinned_document() {
-    [ ! -f "$1/$2" ] || [ ! -f "$1/SHA256SUMS" ] || return 0
-    find_pin
-    [ -z "$pin" ] || get_directory "backups/$pin" "$1" --include "/$2" --include /SHA256SUMS
+    if is_good_document "$@"; then return; fi
+    find_pins
+    for pin in $pins; do
+        get_directory "backups/$pin" "$1" --include "/$2" --include /SHA256SUMS
+        if is_good_document "$@"; then return; fi
+    done
 }
 
 # Like read_index, but downloads only the records whose names begin with TAG.

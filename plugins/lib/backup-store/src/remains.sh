@@ -51,8 +51,6 @@ hand_over_damage() {
     hand_over "$scratch/damage"
 }
 
-has_digest() { [ -f "$1" ] && [ "$(sha256_of "$1")" = "$2" ]; }
-
 # Sorts out the objects that are absent, or that an earlier check has found bad. A notice outlives
 # the repair of its objects, so it counts only while the part has a mark.
 sort_out_known() {

@@ -211,9 +211,7 @@ read_node_records() {
 # check_document DIRECTORY NAME [SHA256]: checks a file against the digest or SHA256SUMS.
 check_document() {
     [ -f "$1/$2" ] || fail_document "$2 of the backup $TAG is missing"
-    : >>"$1/SHA256SUMS"
-    expected=${3:-$(awk -v name="$2" '$2 == name { print $1 }' "$1/SHA256SUMS")}
-    [ "$(sha256_of "$1/$2")" = "$expected" ] || fail_document "$2 of the backup $TAG is damaged"
+    is_good_document "$@" || fail_document "$2 of the backup $TAG is damaged"
 }
 
 # Hands over a line each for the start record and the ring, and then the nodes' records.
@@ -234,7 +232,7 @@ read_progress() {
 get_document() {
     open_store
     get_directory "backups/$TAG" "$scratch/backup" --include "/$1" --include /SHA256SUMS
-    add_pinned_document "$scratch/backup" "$1"
+    add_pinned_document "$scratch/backup" "$@"
     check_document "$scratch/backup" "$@"
 }
 

@@ -119,8 +119,25 @@ check_cut_lists() {
     done <"$scratch/cut"
 }
 
+# Does the same for a list that is gone. Needs the listing of remove_lists. A pin or a purge may
+# have been halfway then, so it looks again.
+check_lost_lists() {
+    awk 'FILENAME == ARGV[1] { present[$0] = 1; next }
+        { present[$2] = 1 }
+        sub(/\.json$/, "", $2) && ($2 ".started.json") in present && ($2 ".finished.json") in present { names[$2] = 1 }
+        END { for (name in names) if (!((name ".txt") in present)) print name ".txt" }' \
+        "$scratch/index" "$scratch/lists" >"$scratch/lost"
+    while read -r list; do
+        if is_marked "$list"; then continue; fi
+        get_directory "lists/$PART" "$scratch/suspect" --include "/$list"
+        read_tags
+        [ -f "$scratch/suspect/$list" ] || ! grep -qxF "${list%.txt}" "$scratch/tags" || fail_list "$list"
+    done <"$scratch/lost"
+}
+
 sweep_part() {
     remove_lists
+    check_lost_lists
     : >"$scratch/failed-lists"
     until_lists_are_read "$scratch/unclaimed" unclaimed_by_finished
     check_cut_lists

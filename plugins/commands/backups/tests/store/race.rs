@@ -43,6 +43,8 @@ pub(crate) struct Stepper<'scope, 'env> {
     pub(crate) succeeded: BTreeSet<u32>,
     /// The former content of each object that the test has damaged.
     pub(crate) damaged: BTreeMap<String, String>,
+    /// For each tag of which the test has damaged a record, the other copies that it had then.
+    pub(crate) spared_copies: BTreeMap<String, BTreeSet<String>>,
     /// The result of the last [`Self::check_files`].
     pub(crate) stored: BTreeMap<String, StoredRows>,
 }
@@ -62,6 +64,7 @@ impl Race {
                 started: 0,
                 succeeded: BTreeSet::new(),
                 damaged: BTreeMap::new(),
+                spared_copies: BTreeMap::new(),
                 stored: BTreeMap::new(),
             });
         });
@@ -166,10 +169,17 @@ impl Stepper<'_, '_> {
         }
     }
 
+    /// Returns the finished backups and pins that cannot have a damaged record.
+    pub(crate) fn with_good_records(&self) -> impl Iterator<Item = (&String, &StoredRows)> {
+        self.stored.iter().filter(|(name, _)| {
+            self.spared_copies.get(tag_of(name)).is_none_or(|spared| spared.contains(*name))
+        })
+    }
+
     /// Checks that no finished backup or pin has lost a row, except by the test's own damage.
     pub(crate) fn check_files(&mut self) {
         self.stored = self.race.site.finished_backups();
-        for (name, objects) in &self.stored {
+        for (name, objects) in self.with_good_records() {
             let rows =
                 objects.iter().filter_map(|(path, row)| self.damaged.get(path).or(row.as_ref()));
             assert_eq!(sorted_rows(rows), self.race.rows_of(tag_of(name)), "{name}");

@@ -18,7 +18,7 @@ const BASIC_CASES: [&str; 5] =
     ["released purge of a pin", "found damage", "killed purge", "restored a pin", "unpinned"];
 /// A sequence of at least this many jobs goes on until it has reached the further cases too.
 const LONG: u32 = 40;
-const FURTHER_CASES: [&str; 7] = [
+const FURTHER_CASES: [&str; 8] = [
     "killed backup",
     "killed pin",
     "killed unpin",
@@ -26,6 +26,16 @@ const FURTHER_CASES: [&str; 7] = [
     "killed released purge",
     "purged beside a pin",
     "restored beside a job",
+    "verified a bad record",
+];
+const RECORDS: [&str; 7] = [
+    "lists/token_-5/NAME.txt",
+    "lists/token_-5/NAME.json",
+    "backups/NAME/nodes.json",
+    "backups/NAME/ring.json",
+    "backups/NAME/SHA256SUMS",
+    "index/NAME.started.json",
+    "index/NAME.finished.json",
 ];
 const DAMAGE: [&str; 3] =
     ["rm $file", "truncate -s -2 $file", "truncate -s -4 $file; echo bad >>$file"];
@@ -79,9 +89,9 @@ impl Sequence<'_, '_, '_> {
         self.jobs.stored.keys().map(|name| tag_of(name).into()).collect()
     }
 
-    /// Returns whether all objects of a backup are good; `None` if it is purged or unfinished.
+    /// Returns whether all objects of a backup are good; `None` if no copy has good records.
     fn is_intact(&self, tag: &str) -> Option<bool> {
-        let (_, objects) = self.jobs.stored.iter().find(|(name, _)| tag_of(name) == tag)?;
+        let (_, objects) = self.jobs.with_good_records().find(|(name, _)| tag_of(name) == tag)?;
         Some(sorted_rows(objects.values().flatten()) == self.jobs.race.rows_of(tag))
     }
 
@@ -132,7 +142,7 @@ impl Sequence<'_, '_, '_> {
             return;
         }
         self.jobs.check_files();
-        let objects = self.jobs.stored.values().flat_map(Clone::clone);
+        let objects = self.jobs.with_good_records().flat_map(|(_, objects)| objects.clone());
         let mut objects = BTreeMap::from_iter(objects.filter_map(|(path, row)| Some((path, row?))));
         objects
             .retain(|path, row| row.starts_with(prefix) && !self.jobs.damaged.contains_key(path));
@@ -141,6 +151,29 @@ impl Sequence<'_, '_, '_> {
         println!("damage to {path}: {line}");
         self.jobs.race.site.change_file(&path, line);
         self.jobs.damaged.insert(path, row);
+        self.jobs.check_files();
+    }
+
+    /// Damages a list or another record, at most once for each tag. A verify or a pin that runs
+    /// could not notice it.
+    fn damage_record(&mut self) {
+        if self.running.values().any(|other| matches!(other.job, Job::Verify(_) | Job::Pin(_))) {
+            return;
+        }
+        self.jobs.check_files();
+        let mut names = BTreeSet::from_iter(self.jobs.stored.keys().cloned());
+        names.retain(|name| !self.jobs.spared_copies.contains_key(tag_of(name)));
+        let Some(name) = self.pick(names.clone()) else { return };
+        let path = self.pick(RECORDS).unwrap().replace("NAME", &name);
+        let (tag, line) = (tag_of(&name), self.pick(DAMAGE).unwrap());
+        println!("damage to {path}: {line}");
+        self.jobs.race.site.change_file(&path, line);
+        // Only these two records say that the backup is pinned.
+        if path.starts_with("index/") && name != tag {
+            self.pinned.remove(tag);
+        }
+        names.retain(|other| tag_of(other) == tag && *other != name);
+        self.jobs.spared_copies.insert(tag.into(), names);
         self.jobs.check_files();
     }
 
@@ -203,6 +236,7 @@ impl Sequence<'_, '_, '_> {
             self.jobs.race.restore(tag);
         }
         self.reach("found damage", !is_complete && self.is_intact(tag) == Some(false));
+        self.reach("verified a bad record", self.jobs.spared_copies.contains_key(tag));
         self.reach("restored a pin", is_complete && self.pinned.contains(tag));
         self.reach("restored beside a job", is_complete && !self.running.is_empty());
         is_complete
@@ -211,7 +245,11 @@ impl Sequence<'_, '_, '_> {
     /// While no job runs, a verify must pass exactly the backups that are intact.
     fn audit(&mut self, tag: &str) {
         let result = self.jobs.race.site.backups("verify", json!({"tag": tag}));
-        assert_eq!(Some(result.is_ok()), self.is_intact(tag), "{tag}: {result:?}");
+        match self.is_intact(tag) {
+            Some(is_intact) => assert_eq!(result.is_ok(), is_intact, "{tag}: {result:?}"),
+            // A verify may have mended the record from a copy that is gone now.
+            None => assert!(self.jobs.spared_copies.contains_key(tag), "{tag} is lost"),
+        }
         assert_eq!(self.restore_if_complete(tag), result.is_ok(), "{tag}");
     }
 
@@ -244,8 +282,10 @@ impl Sequence<'_, '_, '_> {
         while self.jobs.started < count || !self.missing(cases).is_empty() {
             assert!(self.jobs.started < 5 * count, "never reached: {:?}", self.missing(cases));
             if self.running.is_empty() || self.running.len() < 3 && self.below(3) == 0 {
-                if self.below(8) == 0 {
-                    self.damage("");
+                match self.below(8) {
+                    0 => self.damage(""),
+                    1 | 2 => self.damage_record(),
+                    _ => {}
                 }
                 self.start_any();
             }

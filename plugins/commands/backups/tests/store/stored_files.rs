@@ -43,6 +43,7 @@ impl Site {
             }
             let list = read(&format!("lists/token_-5/{name}.txt")).unwrap_or_default();
             let objects = (list.lines().map(|line| Vec::from_iter(line.split(' '))))
+                .filter(|words| words.len() == 4)
                 .filter(|words| words[2].ends_with("-Data.db") && !words[2].contains("/."))
                 .map(|words| format!("data/token_-5/{}.{}", words[0], words[3]));
             backups.insert(name.into(), objects.map(|path| (path.clone(), read(&path))).collect());

@@ -66,6 +66,10 @@ fn failed_or_short_read_deletes_nothing() {
     site.sh(&format!(": >fault; truncate -s -9 {LISTS}/b-20.txt"));
     let (error, left) = sweep(&site);
     assert!(error.unwrap().contains("b-20.txt is damaged") && left == 23);
+    site.sh(&format!("rm {LISTS}/b-20.txt"));
+    let (error, left) = sweep(&site);
+    assert!(error.unwrap().contains("b-20.txt is damaged") && left == 23);
+    site.sh(&format!(": >{LISTS}/b-20.txt"));
     // One list is known to be damaged, and the other has no manifest.
     site.sh(&format!(
         ": >store/test/index/b-20.damaged.token_-5.json; truncate -s -9 {LISTS}/b-5.txt"
