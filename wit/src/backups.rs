@@ -32,6 +32,24 @@ pub struct RingRecordMember {
     pub token: Option<String>,
 }
 
+/// A drill that has passed, or has found damage.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(default, rename_all = "kebab-case")]
+pub struct DrillResult {
+    /// The time of the result, in milliseconds since 1970.
+    pub at: u64,
+    /// The `tag` of its report, if it has made one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub tag: Option<String>,
+    /// The `node` of its report, if it has made one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub node: Option<String>,
+    /// The `created-ms` of the backups that it has reported as damaged. Empty if it has passed.
+    #[serde(skip_serializing_if = "is_default")]
+    pub damaged: Vec<u64>,
+}
+
 /// The answer of `backups.context`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -45,13 +63,10 @@ pub struct BackupContext {
     /// The `node` of the last drill that passed, so that the next can take another.
     #[serde(skip_serializing_if = "is_default")]
     pub last_drilled: Option<String>,
-    /// The `created-ms` of the newest damaged backup, as reported by the last drill that found
-    /// damage. The store may not know of it, so a purge should keep the backups up to that one.
+    /// The last drills that have passed or found damage, oldest first. The store may not know of
+    /// that damage yet.
     #[serde(skip_serializing_if = "is_default")]
-    pub damaged_in_drill: Option<u64>,
-    /// The `tag` of the last drill that passed, unless a drill has found damage since.
-    #[serde(skip_serializing_if = "is_default")]
-    pub passed_in_drill: Option<String>,
+    pub drills: Vec<DrillResult>,
     /// The `replication` map of each keyspace that is not local to a node, as in CQL.
     #[serde(skip_serializing_if = "is_default")]
     pub replication:

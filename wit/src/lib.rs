@@ -39,7 +39,7 @@ pub mod wishes;
 
 pub use action::{FinishedExtra, OnLost, Outcome};
 pub use backups::{
-    BackupChange, BackupContext, BackupReport, JobState, RingRecord, RingRecordMember,
+    BackupChange, BackupContext, BackupReport, DrillResult, JobState, RingRecord, RingRecordMember,
 };
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
 pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};

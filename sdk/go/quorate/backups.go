@@ -5,6 +5,18 @@ import "encoding/json"
 // RingRecord is the contract's JSON object by which a ring is recognised. Store it with the backup.
 type RingRecord map[string]any
 
+// DrillResult is a drill that has passed, or has found damage.
+type DrillResult struct {
+	// The time of the result, in milliseconds since 1970.
+	At uint64 `json:"at"`
+	// The tag of its report, if it has made one.
+	Tag string `json:"tag,omitempty"`
+	// The node of its report, if it has made one.
+	Node string `json:"node,omitempty"`
+	// The created-ms of the backups that it has reported as damaged. Empty if it has passed.
+	Damaged []uint64 `json:"damaged,omitempty"`
+}
+
 // BackupContext is the facts about the job that a backup command needs.
 type BackupContext struct {
 	Ring RingRecord `json:"ring"`
@@ -12,11 +24,8 @@ type BackupContext struct {
 	HasApprovals bool `json:"has-approvals"`
 	// The node of the last drill that passed.
 	LastDrilled string `json:"last-drilled,omitempty"`
-	// DamagedInDrill is the created-ms of the newest backup that the last drill with damage has
-	// reported, or 0.
-	DamagedInDrill uint64 `json:"damaged-in-drill,omitempty"`
-	// PassedInDrill is the tag of the last drill that passed, unless one has found damage since.
-	PassedInDrill string `json:"passed-in-drill,omitempty"`
+	// The last drills that have passed or found damage, oldest first.
+	Drills []DrillResult `json:"drills,omitempty"`
 	// The replication map of each keyspace, as in CQL.
 	Replication map[string]map[string]string `json:"replication"`
 }

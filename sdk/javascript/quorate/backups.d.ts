@@ -9,10 +9,8 @@ export interface BackupContext {
   hasApprovals: boolean;
   /** The node of the last drill that passed. */
   lastDrilled?: string;
-  /** The `created-ms` of the newest backup that the last drill with damage has reported. */
-  damagedInDrill?: number;
-  /** The tag of the last drill that passed, unless a drill has found damage since. */
-  passedInDrill?: string;
+  /** The last drills, oldest first. One that failed has the `created-ms` of damaged backups. */
+  drills?: { at: number; tag?: string; node?: string; damaged?: number[] }[];
   /** The replication map of each keyspace, as in CQL. */
   replication: Record<string, Record<string, string>>;
 }

@@ -7,15 +7,13 @@ export const backupsOf = (host) => ({
     // The ring keeps the contract's spelling, so that plugins in all languages store it alike.
     const context = JSON.parse(host.backupContext());
     const { ring = {}, 'has-approvals': hasApprovals = false, replication = {} } = context;
-    const lastDrilled = context['last-drilled'];
-    const { 'damaged-in-drill': damagedInDrill, 'passed-in-drill': passedInDrill } = context;
+    const { 'last-drilled': lastDrilled, drills } = context;
     return {
       ring,
       hasApprovals,
       replication,
       ...(lastDrilled && { lastDrilled }),
-      ...(damagedInDrill && { damagedInDrill }),
-      ...(passedInDrill && { passedInDrill }),
+      ...(drills && { drills }),
     };
   },
   groupRings: (rings) => JSON.parse(host.groupRings(JSON.stringify(rings))),

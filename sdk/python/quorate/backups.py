@@ -30,10 +30,8 @@ class BackupContext:
     """The node of the last drill that passed."""
     replication: dict[str, dict[str, str]] = field(default_factory=dict)
     """The replication map of each keyspace, as in CQL."""
-    damaged_in_drill: int | None = None
-    """The `created-ms` of the newest backup that the last drill with damage has reported."""
-    passed_in_drill: str | None = None
-    """The tag of the last drill that passed, unless a drill has found damage since."""
+    drills: list[dict[str, Any]] = field(default_factory=list)
+    """The last drills that have passed or found damage, as the contract's `DrillResult`."""
 
 
 class BackupsHost(Protocol):

@@ -1,14 +1,14 @@
 //! `backups drill`: restores one node's part on a spare host, and lets Cassandra read all of it.
 use crate::verify::document_words;
 use quorate_backup_store::{
-    Backup, BackupState, DOWNLOAD_SCRIPT, LATEST_TAG, OWN_RING, Part, Store,
+    Backup, DOWNLOAD_SCRIPT, DrillDamage, Inventory, LATEST_TAG, OWN_RING, Part, Store,
 };
 use quorate_lifecycle::{Line, Paths, Release};
 use quorate_membership::text::bytes;
 use quorate_node_data::{Transfer, answer, step};
 use quorate_sdk::{
-    Args, BackupReport, Backups, Call, Failure, Files, Host, Node, Outcome, PlanContext, Script,
-    Select, Stage,
+    Args, BackupChange, BackupReport, Backups, Call, Failure, Files, Host, Node, Outcome,
+    PlanContext, Script, Select, Stage,
 };
 use std::net::IpAddr;
 
@@ -45,11 +45,17 @@ pub(crate) fn run<H: Host + Script + Files + Backups>(
     let paths = find_unused_installation(node, args)?;
     refuse_member(node)?;
     let directories = paths.directory_settings(node)?.data()?;
-    let backup = choose_backup(&store, args.text("tag")?, args.text("label")?)?;
+    let mut inventory = store.inventory()?;
+    let backup = choose_backup(&store, &mut inventory, args.text("tag")?, args.text("label")?)?;
     store.check_no_piece_is_lost(&backup)?;
-    store.pieces(&backup)?.iter().try_for_each(|(store, piece)| check_documents(store, piece))?;
+    for (own, piece) in store.pieces(&backup)? {
+        let call = own.step(SCRIPT, "check_documents", &document_words(&piece));
+        run_step(&store, call.env("TAG", &piece.start.tag))?;
+    }
     let last_drilled = node.host().backup_context()?.last_drilled;
-    let part = choose_part(store.parts(&backup)?, args.text("from")?, last_drilled.as_deref())?;
+    let drilled = DrillDamage::read(node, &inventory)?;
+    let (parts, has_failed) = (store.parts(&backup)?, |own: &str| drilled.needs_drill_of(own));
+    let part = choose_part(parts, args.text("from")?, last_drilled.as_deref(), has_failed)?;
     let (tag, address) = (&backup.start.tag, &part.address);
     let line = Release::parse(&part.release)?.line();
     if line > Line(5, 0) {
@@ -99,48 +105,47 @@ fn refuse_member(node: &Node<impl Host + Script>) -> Result<(), Failure> {
     Err(Failure::new("refused", why))
 }
 
-/// Returns the backup with this tag, or else the newest that a restore of the cluster would take.
+/// Returns the backup with this tag, or else the newest complete one. That may have failed a drill:
+/// an older backup that passes must not end the alarm.
 fn choose_backup<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
+    inventory: &mut Inventory,
     tag: Option<&str>,
     label: Option<&str>,
 ) -> Result<Backup, Failure> {
-    let (inventory, created_ms) = (store.inventory()?, store.node().context().created_ms);
     label.map_or(Ok(()), |label| inventory.check_label(label))?;
-    let has_whole_nodes = |backup: &Backup| {
-        inventory.ring_of(backup) == Some(OWN_RING)
-            && backup.start.keyspaces.is_empty()
-            && label.is_none_or(|label| inventory.label_of(backup) == label)
-            && backup.finish.as_ref().is_some_and(|finish| finish.finished_ms <= created_ms)
+    let fits = |backup: &Backup, own: &str| {
+        backup.start.keyspaces.is_empty() && label.is_none_or(|label| label == own)
     };
-    let Some(tag) = tag.filter(|tag| *tag != LATEST_TAG) else {
-        let mut usable = inventory.backups.iter().filter(|backup| has_whole_nodes(backup));
-        let newest =
-            usable.rfind(|backup| backup.state() == BackupState::Complete && !backup.is_damaged);
-        let why = "the store has no complete backup of all keyspaces of this cluster";
-        return newest.cloned().ok_or_else(|| Failure::new("absent", why));
+    let backup = match tag {
+        None | Some(LATEST_TAG) => store.newest_complete(inventory, " of all keyspaces", &fits)?,
+        Some(tag) => store.find(tag)?,
     };
+    let created_ms = store.node().context().created_ms;
+    if inventory.ring_of(&backup) == Some(OWN_RING)
+        && fits(&backup, inventory.label_of(&backup))
+        && backup.finish.as_ref().is_some_and(|finish| finish.finished_ms <= created_ms)
+    {
+        return Ok(backup);
+    }
+    let tag = backup.start.tag;
     let why = format!("{tag} is not a finished backup of all keyspaces of this cluster");
-    Some(store.find(tag)?).filter(has_whole_nodes).ok_or_else(|| Failure::new("refused", why))
+    Err(Failure::new("refused", why))
 }
 
-fn check_documents<H: Host + Script + Files + Backups>(
-    store: &Store<'_, H>,
-    backup: &Backup,
-) -> Result<(), Failure> {
-    let words = document_words(backup);
-    run_step(store, store.step(SCRIPT, "check_documents", &words).env("TAG", &backup.start.tag))
-}
-
-/// Returns the part of `chosen`, or else the one after that of the last drill that passed. So a
-/// part that fails is tried again, and no other part ends its alarm.
+/// Returns the part of `chosen`, or else that of a node with damage, or else the one after that of
+/// the last drill that passed. So a part that fails is tried again.
 fn choose_part(
     parts: Vec<Part>,
     chosen: Option<&str>,
     last_drilled: Option<&str>,
+    has_failed: impl Fn(&str) -> bool,
 ) -> Result<Part, Failure> {
     let allowed = parts.into_iter().filter(|part| chosen.is_none_or(|own| own == part.address));
-    let turn = |part: &Part| (Some(part.address.as_str()) <= last_drilled, part.address.clone());
+    let turn = |part: &Part| {
+        let address = part.address.as_str();
+        (!has_failed(address), Some(address) <= last_drilled, address.to_owned())
+    };
     allowed.min_by_key(turn).ok_or_else(|| {
         let node = chosen.unwrap_or("any node");
         Failure::usage(format!("the backup has no part of {node}; `backups show` lists its nodes"))
@@ -164,8 +169,15 @@ fn run_step<H: Host + Script + Files + Backups>(
     if tags.is_empty() {
         return Err(Failure::new("exit", end.describe()));
     }
-    store.report_damage(&tags);
-    let advice = "a drill marks nothing in the store, so run `backups verify`, then a new backup";
+    // Backups that are only marked are left out, since their damage may be in another part.
+    let reported = store.inventory().and_then(|inventory| {
+        let damaged = inventory.backups.iter().filter(|backup| tags.contains(&backup.start.tag));
+        inventory.report(store.node().host(), damaged, BackupChange::Damaged)
+    });
+    if let Err(failure) = reported {
+        store.node().warn(&format!("cannot record the damage: {failure}"));
+    }
+    let advice = "run `backups verify`, make a new backup, and repeat the drill";
     Err(Failure::new("damaged", format!("{}; {advice}", end.describe())))
 }
 
@@ -184,10 +196,14 @@ mod tests {
             })
         };
         let parts: Vec<Part> = serde_json::from_value(json!(["d", "a", "b"].map(part))).unwrap();
-        let next = |last| choose_part(parts.clone(), None, last).unwrap().address;
+        let choose = |chosen: Option<&str>, last: Option<&str>, failed: &str| {
+            choose_part(parts.clone(), chosen, last, |own| own == failed).map(|part| part.address)
+        };
+        let next = |last| choose(None, last, "gone").unwrap();
         assert_eq!([None, Some("a"), Some("c"), Some("d")].map(next), ["a", "b", "d", "a"]);
-        assert_eq!(choose_part(parts.clone(), Some("b"), Some("b")).unwrap().address, "b");
-        assert_eq!(choose_part(parts, Some("c"), None).unwrap_err().code, "usage");
+        assert_eq!(choose(None, Some("b"), "a").unwrap(), "a");
+        assert_eq!(choose(Some("b"), Some("b"), "a").unwrap(), "b");
+        assert_eq!(choose(Some("c"), None, "").unwrap_err().code, "usage");
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! The output of `backups list`, `show` and `pin`, and the choice of a backup.
 use crate::{options::Options, unfinished};
-use quorate_backup_store::{Backup, BackupState, Inventory, OWN_RING, Part, PinState, Store};
+use quorate_backup_store::{
+    Backup, BackupState, DrillDamage, Inventory, OWN_RING, Part, PinState, Store,
+};
 use quorate_membership::text::{age, bytes, utc};
 use quorate_sdk::{Backups, Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
 use serde_json::{Value, json};
@@ -23,23 +25,25 @@ pub(crate) fn choose<H: Host + Script + Files + Backups>(
 ) -> Result<Backup, Failure> {
     match options.tag {
         Some(tag) => store.find(tag),
-        None => newest_finished(store, &read_inventory(store, options)?, options),
+        None => newest_finished(store, &read_inventory(store, options)?.0, options),
     }
 }
 
-/// Reads the backups that have the label of `--label`.
+/// Reads the backups that have the label of `--label`, and the damage that drills have found.
 fn read_inventory<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
-) -> Result<Inventory, Failure> {
+) -> Result<(Inventory, DrillDamage), Failure> {
     let mut inventory = store.inventory()?;
+    let drilled = DrillDamage::read(store.node(), &inventory)?;
+    inventory.add_damaged(drilled.tags());
     if let Some(label) = options.label.filter(|_| !inventory.backups.is_empty()) {
         inventory.check_label(label)?;
         let labelled =
             inventory.backups.iter().filter(|backup| inventory.label_of(backup) == label);
         inventory.backups = labelled.cloned().collect();
     }
-    Ok(inventory)
+    Ok((inventory, drilled))
 }
 
 fn newest_finished<H: Host + Script + Files>(
@@ -72,9 +76,9 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     options: &Options<'_>,
 ) -> Result<Outcome, Failure> {
-    let inventory = read_inventory(store, options)?;
-    let (backups, rings) = (&inventory.backups, inventory.rings());
-    let failed_drill = inventory.damaged_in_drill(&store.node().host().backup_context()?);
+    let (inventory, drilled) = read_inventory(store, options)?;
+    let (backups, rings, failed) = (&inventory.backups, inventory.rings(), drilled.tags());
+    let has_failed_drill = |backup: &Backup| failed.contains(backup.start.tag.as_str());
     let ring_name = |backup: &Backup| match inventory.ring_of(backup) {
         None => "unknown".to_owned(),
         Some(OWN_RING) => "this".to_owned(),
@@ -83,7 +87,7 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
     let with_ring = |backup: &Backup| {
         let mut all = to_json(&inventory, backup);
         all["ring_name"] = ring_name(backup).into();
-        all["failed_drill"] = (failed_drill == Some(backup)).into();
+        all["failed_drill"] = has_failed_drill(backup).into();
         all
     };
     // Also for JSON, since this fails if the store does not exist.
@@ -101,7 +105,7 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
                 let uploaded = (is_recent && backup.state() == BackupState::Incomplete)
                     .then(|| unfinished::uploaded_nodes(store, backup));
                 let mut row = backup_row(&inventory, backup, uploaded.transpose()?, now_ms);
-                if let Some(notes) = row.last_mut().filter(|_| failed_drill == Some(backup)) {
+                if let Some(notes) = row.last_mut().filter(|_| has_failed_drill(backup)) {
                     let separator = if notes.is_empty() { "" } else { ", " };
                     *notes = format!("failed a drill{separator}{notes}");
                 }
@@ -129,11 +133,12 @@ pub(crate) fn show<H: Host + Script + Files + Backups>(
     options: &Options<'_>,
     is_schema: bool,
 ) -> Result<Outcome, Failure> {
-    let inventory = read_inventory(store, options)?;
-    let backup = match options.tag {
+    let (inventory, drilled) = read_inventory(store, options)?;
+    let mut backup = match options.tag {
         Some(tag) => store.find(tag)?,
         None => newest_finished(store, &inventory, options)?,
     };
+    backup.is_damaged |= drilled.tags().contains(backup.start.tag.as_str());
     let tag = &backup.start.tag;
     let text = if is_schema {
         let why = format!("{tag} has the schema only as SSTables, and as each table's schema.cql");

@@ -3,7 +3,7 @@ use crate::{
     options::Options,
     report::{choose, json_line, print},
 };
-use quorate_backup_store::{Backup, BackupState, Store};
+use quorate_backup_store::{Backup, BackupState, DrillDamage, Store};
 use quorate_membership::text::bytes;
 use quorate_sdk::{
     BackupChange, Backups, Failure, Files, Host, Outcome, ResultNote, Results, Script,
@@ -21,8 +21,11 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     is_quick: bool,
 ) -> Result<Outcome, Failure> {
     let (backup, mut damaged) = (choose(store, options)?, Vec::new());
-    let result = verify_share(store, options, &backup, is_quick, &mut damaged);
     let (node, tag) = (store.node(), &backup.start.tag);
+    if node.context().target_index == 0 && !node.host().backup_context()?.drills.is_empty() {
+        store.save_drill_damage(&store.inventory()?)?;
+    }
+    let result = verify_share(store, options, &backup, is_quick, &mut damaged);
     let result = result.and_then(|outcome| match backup.is_damaged && is_quick {
         true => {
             let why = format!("{tag} is marked as damaged: verify it without --quick");
@@ -54,6 +57,8 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
         let intact = inventory.backups.iter().find(|now| now.start.tag == *tag && !now.is_damaged);
         // Another store may still have a mark.
         let intact = intact.filter(|now| !inventory.may_lack_stores(now));
+        let drilled = DrillDamage::read(node, &inventory)?;
+        let intact = intact.filter(|_| !drilled.tags().contains(tag.as_str()));
         inventory.report(node.host(), intact, BackupChange::Intact)?;
     }
     Ok(outcome)

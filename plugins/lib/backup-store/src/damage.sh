@@ -102,6 +102,14 @@ put_user_marks() {
     echo "$TAG" | put_marks "$PART" "$spread_mark"
 }
 
+# Reads lines `NAME CONTENT` with the findings of drills, and writes them to the index.
+put_findings() {
+    open_store
+    mkdir "$scratch/findings"
+    while read -r name content; do printf '%s\n' "$content" >"$scratch/findings/$name"; done
+    put_records "$scratch/findings" index
+}
+
 remove_mark() {
     list_files index >"$scratch/marked"
     awk -v mark="$TAG.damaged.$1.json" '{ name = $2; sub(/@[0-9a-f]+/, "", name) } name == mark { print $2 }' \

@@ -2,7 +2,7 @@
 use crate::{FinishRecord, StartRecord};
 use quorate_lifecycle::check_tag;
 use quorate_sdk::RingRecord;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The protection of a backup from purges.
@@ -29,6 +29,8 @@ pub(crate) struct IndexEntry {
     /// The names of the original and the copies that exist.
     pub(crate) names: BTreeMap<String, PinState>,
     pub(crate) damaged_parts: BTreeSet<String>,
+    /// The content of each file `NAME.drill.TIME.json`, by name and time.
+    pub(crate) drill_findings: BTreeMap<(String, u64), String>,
     /// For a backup in several stores, the data centers of the job's targets.
     pub(crate) data_centers: BTreeSet<String>,
     /// For a backup in several stores, the data centers that owned data.
@@ -36,13 +38,19 @@ pub(crate) struct IndexEntry {
 }
 
 /// The members of a start record that older versions do not write.
-#[derive(Default, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
-struct StartAdditions {
-    data_centers: BTreeSet<String>,
-    ring_data_centers: BTreeSet<String>,
-    label: Option<String>,
-    ring: Option<RingRecord>,
+pub struct StartAdditions {
+    /// The value of `--label`.
+    pub label: Option<String>,
+    /// For a backup in several stores, the data centers of the job's targets.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub data_centers: BTreeSet<String>,
+    /// For a backup in several stores, the data centers that owned data.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub ring_data_centers: BTreeSet<String>,
+    /// The ring that was backed up.
+    pub ring: Option<RingRecord>,
 }
 
 /// Returns the tag in the name of an original or a copy; `None` for any other name.
@@ -64,6 +72,11 @@ pub(crate) fn parse_mark(file: &str) -> Option<(&str, String)> {
     Some((tag_of(name)?, format!("token_{token}")))
 }
 
+fn parse_finding(file: &str) -> Option<(&str, u64)> {
+    let (name, time) = file.strip_suffix(".json")?.rsplit_once(".drill.")?;
+    Some((name, time.parse().ok()?))
+}
+
 impl IndexEntry {
     pub(crate) fn pin_state(&self) -> PinState {
         self.names.values().copied().max().unwrap_or_default()
@@ -81,6 +94,13 @@ impl IndexEntry {
         for (tag, part) in files.keys().filter_map(|file| parse_mark(file)) {
             if let Some(entry) = entries.get_mut(tag) {
                 entry.damaged_parts.insert(part);
+            }
+        }
+        for (file, &content) in &files {
+            if let Some((name, time)) = parse_finding(file)
+                && let Some(entry) = tag_of(name).and_then(|tag| entries.get_mut(tag))
+            {
+                entry.drill_findings.insert((name.into(), time), content.into());
             }
         }
         entries

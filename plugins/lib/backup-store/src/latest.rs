@@ -1,6 +1,6 @@
 //! `--tag latest`: a first stage chooses the backup, and hands its tag to all later runs as its
 //! value. So neither a purge nor a new damage mark can give two runs different backups.
-use crate::{Backup, BackupState, StartRecord, Store, drill_damage::drill_warning};
+use crate::{Backup, BackupState, DrillDamage, Inventory, StartRecord, Store};
 use quorate_membership::text::utc;
 use quorate_sdk::{
     Args, Backups, Failure, Files, Host, Node, Outcome, Results, Script, Select, Stage,
@@ -76,19 +76,47 @@ impl<H: Host + Script + Files + Backups + Results> Store<'_, H> {
         self.choose_latest_that(&condition, &|_, own| label.is_none_or(|label| label == own))
     }
 
-    /// `fits` gets a backup and its label, and `condition` describes it.
     fn choose_latest_that(
         &self,
         condition: &str,
         fits: &dyn Fn(&Backup, &str) -> bool,
     ) -> Result<Outcome, Failure> {
         let (node, mut inventory) = (self.node(), self.inventory()?);
+        let drilled = DrillDamage::read(node, &inventory)?;
+        inventory.add_damaged(drilled.tags());
+        let chosen = self.newest_complete(&mut inventory, condition, fits)?;
+        let tag = &chosen.start.tag;
+        node.set_value(tag)?;
+        let mut text = format!("the latest backup is {tag}, of {}", utc(chosen.start.started_ms));
+        node.info(&text);
+        if let Some(found) = inventory.ring_of(&chosen).and_then(|ring| drilled.describe(ring)) {
+            let warning = format!("{found}, which {tag} may share");
+            node.warn(&format!("{warning}: check it with `quorate backups drill --tag {tag}`"));
+            text = format!("{text}; {warning}");
+        }
+        Ok(Outcome::done(text))
+    }
+}
+
+impl<H: Host + Script + Files + Backups> Store<'_, H> {
+    /// Returns the ring's newest complete backup that had finished when the job was created. `fits`
+    /// gets a backup and its label, and `condition` describes it, such as ` of all keyspaces`.
+    ///
+    /// # Errors
+    /// The store cannot be read, or has no such backup (code `absent`).
+    pub fn newest_complete(
+        &self,
+        inventory: &mut Inventory,
+        condition: &str,
+        fits: &dyn Fn(&Backup, &str) -> bool,
+    ) -> Result<Backup, Failure> {
+        let node = self.node();
         if inventory.backups.is_empty() {
             return Err(Failure::new("absent", self.describe_empty()?));
         }
-        self.spread_damage(&mut inventory, true)?;
+        self.spread_damage(inventory, true)?;
         let advice = "choose a tag from `quorate backups list`";
-        let ring = self.intended_ring(&inventory, advice)?;
+        let ring = self.intended_ring(inventory, advice)?;
         let created_ms = node.context().created_ms;
         let finished = Vec::from_iter(inventory.backups.iter().rev().filter(|backup| {
             inventory.ring_of(backup) == Some(ring)
@@ -109,13 +137,6 @@ impl<H: Host + Script + Files + Backups + Results> Store<'_, H> {
                 newer.state_word()
             ));
         }
-        node.set_value(tag)?;
-        let mut text = format!("the latest backup is {tag}, of {}", utc(chosen.start.started_ms));
-        node.info(&text);
-        if let Some(warning) = drill_warning(&inventory, &node.host().backup_context()?, tag) {
-            node.warn(&format!("{warning}: check it with `quorate backups drill --tag {tag}`"));
-            text = format!("{text}; {warning}");
-        }
-        Ok(Outcome::done(text))
+        Ok(Backup::clone(chosen))
     }
 }

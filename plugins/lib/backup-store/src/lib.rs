@@ -33,7 +33,8 @@ mod url;
 
 pub use acceptance::Acceptance;
 pub use catalog::{Backup, BackupState};
-pub use index::PinState;
+pub use drill_damage::DrillDamage;
+pub use index::{PinState, StartAdditions};
 pub use inventory::{Inventory, OWN_RING};
 pub use judge::Loss;
 pub use latest::{

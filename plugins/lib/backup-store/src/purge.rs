@@ -1,7 +1,6 @@
 //! A purge: one node removes the backups' records, and then all nodes the unused files.
 use crate::{
-    Backup, Inventory, Store,
-    drill_damage::keep_before_damage,
+    Backup, DrillDamage, Inventory, Store,
     index::tag_of,
     purge_choice::{KeepReasons, PurgeTarget, choose, substitutes},
 };
@@ -88,12 +87,28 @@ impl<'a, H: Host + Script + Files + Backups + Results> Store<'a, H> {
             return Err(Failure::new("absent", self.describe_empty()?));
         }
         self.spread_damage(&mut inventory, purge.is_dry_run)?;
+        let drilled = match purge.is_dry_run {
+            true => DrillDamage::read(node, &inventory)?,
+            false => self.save_drill_damage(&inventory)?,
+        };
         let advice = "purge on each ring's own cluster, or add --all-rings";
         let ring = (!purge.takes_all_rings).then(|| self.intended_ring(&inventory, advice));
-        let mut reasons =
-            choose(&inventory, &purge.target, ring.transpose()?, node.host().now_ms())?;
+        let (ring, now_ms) = (ring.transpose()?, node.host().now_ms());
+        let mut reasons = choose(&inventory, &purge.target, ring, now_ms)?;
+        // No rule relies on such a backup. But it may be whole again, so it does not expire early.
+        if !drilled.tags().is_empty() {
+            inventory.add_damaged(drilled.tags());
+            let further = choose(&inventory, &purge.target, ring, now_ms)?;
+            for backup in &inventory.backups {
+                if reasons.of(backup).is_empty() {
+                    reasons.add(&backup.start.tag, further.of(backup).iter().copied());
+                }
+            }
+        }
         if purge.target.tag().is_none() {
-            keep_before_damage(node, &inventory, &mut reasons)?;
+            for ring in inventory.rings() {
+                drilled.keep_earlier_backups(ring, &mut reasons);
+            }
         }
         let mut removed = inventory.backups.clone();
         removed.retain(|backup| reasons.of(backup).is_empty());

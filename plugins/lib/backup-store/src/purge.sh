@@ -51,7 +51,7 @@ remove_backups() {
     read_tags
     awk 'FILENAME == ARGV[1] { exists[$0] = 1; next }
         { tag = $2 }
-        sub(/\.(finished|unpinned|purging\.[0-9]+|damaged\.token_[^.]*)\.json$/, "", tag) &&
+        sub(/\.(finished|unpinned|(purging|drill)\.[0-9]+|damaged\.token_[^.]*)\.json$/, "", tag) &&
             !(tag in exists) { print $2 }' \
         "$scratch/tags" "$scratch/records" >"$scratch/names"
     delete_files index "$scratch/names"

@@ -188,8 +188,7 @@ impl Backups for &Machine {
             has_approvals: self.file("approvals").is_some(),
             replication,
             last_drilled: self.file("last-drilled"),
-            damaged_in_drill: self.file("damaged-in-drill").map(|ms| ms.parse().unwrap()),
-            passed_in_drill: self.file("passed-in-drill"),
+            drills: serde_json::from_str(self.file("drills").as_deref().unwrap_or("[]")).unwrap(),
         })
     }
     fn group_rings(&self, rings: &[RingRecord]) -> Result<Vec<u32>, CallError> {

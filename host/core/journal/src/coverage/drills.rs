@@ -1,12 +1,14 @@
 //! The results of a cluster's restore drills.
 use crate::{JobView, JournalEntry, Record};
-use quorate_contract::{BackupChange, BackupContext, BackupReport, CommandRole};
+use quorate_contract::{BackupChange, BackupContext, BackupReport, CommandRole, DrillResult};
 use quorate_schedule::{JobEnd, JobId, NodePhase, Transition};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The most characters that are kept of a reported name.
 const MAX_NAME_LENGTH: usize = 200;
+/// The number of results that wait for a command to copy them to its store.
+const MAX_RECENT: usize = 30;
 
 /// A drill that has ended. Later drills sort last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -24,9 +26,9 @@ pub struct Drill {
     pub tag: Option<String>,
     /// The address of the node whose part it restored.
     pub node: Option<String>,
-    /// The newest backup that it has reported as damaged, by the time of that backup's job.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub damaged_backup: Option<u64>,
+    /// The backups that it has reported as damaged, by the times of their jobs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damaged_backups: Vec<u64>,
 }
 
 impl Drill {
@@ -44,9 +46,8 @@ pub struct Drills {
     pub last: Option<Drill>,
     /// The newest drill that has passed.
     pub last_passed: Option<Drill>,
-    /// The newest drill that has found damage.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_damaged: Option<Drill>,
+    /// The newest drills that have passed or found damage, oldest first.
+    pub recent: Vec<Drill>,
 }
 
 impl Drills {
@@ -58,18 +59,27 @@ impl Drills {
     pub fn add(&mut self, drill: &Drill) {
         self.last = self.last.take().max(Some(drill.clone()));
         self.last_passed = self.last_passed.take().max(drill.has_passed.then(|| drill.clone()));
-        let damaged = drill.damaged_backup.map(|_| drill.clone());
-        self.last_damaged = self.last_damaged.take().max(damaged);
+        if (drill.has_passed || !drill.damaged_backups.is_empty())
+            && let Err(position) = self.recent.binary_search(drill)
+        {
+            self.recent.insert(position, drill.clone());
+            if self.recent.len() > MAX_RECENT {
+                self.recent.remove(0);
+            }
+        }
     }
 
     /// Returns the answer of `backups.context` with the facts about these drills.
     pub fn added_to(self, context: BackupContext) -> BackupContext {
-        let is_later = self.last_passed > self.last_damaged;
-        let (tag, node) = self.last_passed.map(|drill| (drill.tag, drill.node)).unwrap_or_default();
+        let result = |drill: Drill| DrillResult {
+            at: drill.ended_at,
+            tag: drill.tag,
+            node: drill.node,
+            damaged: drill.damaged_backups,
+        };
         BackupContext {
-            last_drilled: node,
-            damaged_in_drill: self.last_damaged.and_then(|drill| drill.damaged_backup),
-            passed_in_drill: tag.filter(|_| is_later),
+            last_drilled: self.last_passed.and_then(|drill| drill.node),
+            drills: self.recent.into_iter().map(result).collect(),
             ..context
         }
     }
@@ -86,7 +96,7 @@ impl Drills {
 pub struct DrillReader {
     /// The time, the tag and the node of the last report.
     reported: Option<(u64, String, String)>,
-    damaged_backup: Option<u64>,
+    damaged_backups: Vec<u64>,
     /// `None` if the job is no drill, or has no result yet.
     pub result: Option<Drill>,
 }
@@ -97,11 +107,13 @@ impl DrillReader {
         if let Record::BackupReported { report, .. } = &entry.record {
             if let BackupReport::Drill { tag, node } = &**report {
                 self.reported = Some((entry.at, printable(tag), printable(node)));
+                // A retry may take another backup or node.
+                self.damaged_backups.clear();
             }
             if let BackupReport::Changed { backups, ring: None, to: BackupChange::Damaged } =
                 &**report
             {
-                self.damaged_backup = backups.iter().copied().max();
+                self.damaged_backups.clone_from(backups);
             }
         }
         let Record::Step(Transition::Finished { end }) = &entry.record else { return };
@@ -122,9 +134,10 @@ impl DrillReader {
         let (tag, node) = reported.map(|(_, tag, node)| (tag.clone(), node.clone())).unzip();
         let began_at = reported.map_or(view.created_at, |(at, ..)| *at);
         let job = view.definition.job.clone();
-        let (ended_at, damaged_backup) = (entry.at, self.damaged_backup.filter(|_| !has_passed));
+        let ended_at = entry.at;
+        let damaged_backups = if has_passed { Vec::new() } else { self.damaged_backups.clone() };
         self.result =
-            Some(Drill { ended_at, began_at, job, has_passed, tag, node, damaged_backup });
+            Some(Drill { ended_at, began_at, job, has_passed, tag, node, damaged_backups });
     }
 }
 

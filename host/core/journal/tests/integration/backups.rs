@@ -54,20 +54,25 @@ fn counter_host_ids_need_a_token_of_their_node() {
 #[test]
 fn damage_of_a_drill_outlasts_checks_and_other_failures() {
     let mut history = ClusterHistory::default();
-    let mut add = |ended_at: u64, has_passed, damaged_backup| {
+    let mut add = |ended_at: u64, has_passed, damaged_backups| {
         let (job, tag) = (JobId("job".into()), Some(format!("tag-{ended_at}")));
         let drill =
-            Drill { ended_at, began_at: 0, job, has_passed, tag, node: None, damaged_backup };
+            Drill { ended_at, began_at: 0, job, has_passed, tag, node: None, damaged_backups };
         history.drills.add(&drill);
         let to = BackupChange::Intact;
         history.change_backups(&ChangedBackups { backups: vec![7], ring: None, to, at: 99 });
         let context = history.drills.clone().added_to(BackupContext::default());
-        (context.damaged_in_drill, context.passed_in_drill)
+        Vec::from_iter(context.drills.into_iter().map(|drill| (drill.at, drill.damaged.len())))
     };
-    assert_eq!(add(20, false, Some(7)), (Some(7), None));
-    assert_eq!(add(10, true, None), (Some(7), None));
-    assert_eq!(add(30, false, None), (Some(7), None));
-    assert_eq!(add(40, true, None), (Some(7), Some("tag-40".into())));
+    assert_eq!(add(20, false, vec![6, 7]), [(20, 2)]);
+    assert_eq!(add(20, false, vec![6, 7]), [(20, 2)]);
+    assert_eq!(add(30, false, vec![]), [(20, 2)]);
+    assert_eq!(add(10, true, vec![]), [(10, 0), (20, 2)]);
+    assert_eq!(add(40, false, vec![5]), [(10, 0), (20, 2), (40, 1)]);
+    for ended_at in 50..80 {
+        add(ended_at, true, vec![]);
+    }
+    assert_eq!(add(1, true, vec![]), Vec::from_iter((50..80).map(|at| (at, 0))));
 }
 
 #[test]

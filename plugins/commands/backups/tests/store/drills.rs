@@ -1,7 +1,8 @@
 //! `backups drill`, with a script in place of Java. `tests/cassandra` runs the real one.
 use crate::{released::printed, site::Site};
 use quorate_sdk::testing::BEGIN_OF_2026;
-use serde_json::json;
+use serde_json::{Value, json};
+use std::fs;
 
 /// Notes the files that Cassandra would see, and ends with the code in the file `status`.
 const SPARE_HOST: &str = r#"
@@ -53,28 +54,76 @@ fn drill_refuses_a_host_that_is_not_spare() {
     assert!(failure.message.starts_with("Cassandra runs on this host"), "{failure}");
 }
 
-#[test]
-#[ignore = "needs rclone"]
-fn purge_keeps_earlier_backups_until_a_later_one_passes() {
+/// Returns a site whose index has `backup-1` to `backup-4`.
+fn site_with_four_backups() -> Site {
     let site = Site::new();
     site.backup("1", json!({})).unwrap();
     site.sh(r#"cd store/test/index; for job in 2 3 4; do for kind in started finished; do
         sed "s/backup-1/backup-$job/; s/600001,/60000$job,/" backup-1.$kind.json \
             >backup-$job.$kind.json; done; done"#);
-    site.sh(&format!("printf {} >damaged-in-drill", BEGIN_OF_2026 + 2));
-    let purge = || site.backups("purge", json!({"keep-last": 1, "dry-run": true})).unwrap();
-    assert_eq!(purge(), "would remove 1 of 4 backups");
+    site
+}
+
+fn pass(at: u64, backup: u64, node: u8) -> Value {
+    json!({"at": at, "tag": format!("backup-{backup}"), "node": format!("192.0.2.{node}")})
+}
+
+fn failure(backup: u64, node: u8) -> Value {
+    let mut drill = pass(10, backup, node);
+    drill["damaged"] = json!([BEGIN_OF_2026 + backup]);
+    drill
+}
+
+fn set_history(site: &Site, drills: &[Value]) {
+    fs::write(format!("{}/drills", site.machine.root), json!(drills).to_string()).unwrap();
+}
+
+fn dry_purge(site: &Site) -> String {
+    site.backups("purge", json!({"keep-last": 1, "dry-run": true})).unwrap()
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn purge_keeps_earlier_backups_until_the_same_node_passes() {
+    let site = site_with_four_backups();
+    // Only the node 1 is still in the ring.
+    for (node, passed, count) in [
+        (1, pass(9, 4, 1), 1),
+        (1, pass(11, 1, 1), 1),
+        (1, pass(11, 4, 2), 1),
+        (1, pass(11, 2, 1), 3),
+        (1, pass(11, 4, 1), 3),
+        (7, pass(11, 2, 1), 1),
+        (7, pass(11, 4, 1), 3),
+    ] {
+        set_history(&site, &[failure(2, node), passed.clone()]);
+        assert_eq!(dry_purge(&site), format!("would remove {count} of 4 backups"), "{passed}");
+    }
+    let purged = site.backups("purge", json!({"keep-last": 3, "dry-run": true}));
+    assert_eq!(purged.unwrap(), "would remove 0 of 4 backups");
+    assert_eq!(site.sh("find store -name '*.drill.*'"), "");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn store_carries_a_finding_to_other_homes() {
+    let site = site_with_four_backups();
+    set_history(&site, &[failure(4, 1)]);
+    site.backups("verify", json!({"tag": "backup-1", "quick": true})).unwrap();
+    set_history(&site, &[]);
+    assert_eq!(dry_purge(&site), "would remove 0 of 4 backups");
     let listed = printed(&site, "list");
-    assert_eq!(
-        [1, 2].map(|at: usize| listed["backups"][at]["failed_drill"].as_bool()),
-        [Some(true), Some(false)]
-    );
+    let state = |at: usize| ["state", "failed_drill"].map(|key| &listed["backups"][at][key]);
+    assert_eq!(json!([state(2), state(3)]), json!([["complete", false], ["damaged", true]]));
     let (node, args) = site.node("9", "latest", &json!({"action": "show", "tag": "latest"}));
     let latest = || format!("{:?}", command_backups::run(&node, &args).unwrap());
-    assert!(latest().contains("damage in backup-2, which backup-4 may share"));
-    for (passed, count) in [("backup-1", 1), ("backup-2", 3), ("backup-4", 3)] {
-        site.sh(&format!("printf {passed} >passed-in-drill"));
-        assert_eq!(purge(), format!("would remove {count} of 4 backups"), "{passed}");
-    }
+    assert!(latest().contains("the part of 192.0.2.1 in backup-4, which backup-3 may share"));
+
+    set_history(&site, &[pass(11, 4, 1)]);
+    site.backup("5", json!({})).unwrap();
+    set_history(&site, &[]);
     assert!(!latest().contains("damage"));
+    let (node, args) = site.node("9", "expire", &json!({"action": "purge", "keep-last": 1}));
+    command_backups::run(&node, &args).unwrap();
+    assert_eq!(site.sh("find store/test/index -name 'backup-4*'"), "");
 }
