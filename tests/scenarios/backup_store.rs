@@ -32,8 +32,12 @@ async fn states(env: &TestEnv, store: &str) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
 async fn backup_is_complete_only_with_every_node() {
-    let env = TestEnv::small(SimRelease::V4_1_9, 2).await;
-    let store = create_store(&env);
+    // Each node is a data center with a store of its own.
+    let env = TestEnv::from_spec(TestEnv::small_spec(SimRelease::V4_1_9, 2, 1)).await;
+    let store = format!("dc1={0}/eu,dc2={0}/us", create_store(&env));
+    for region in ["store/eu", "store/us"] {
+        fs::create_dir(env.home.path().join(region)).unwrap();
+    }
     let (outage, home) = (env.home.path().join("outage"), env.sim.home(1));
     let gate = format!(
         r#"case "$HOME $*" in '{} '*--size-only*) [ ! -f '{}' ] || exit 7 ;; esac
@@ -67,7 +71,7 @@ async fn backup_is_complete_only_with_every_node() {
     misspelled.assert_stderr("the newest are backup-").assert_stderr("an argument is wrong");
 
     let row = &env.order_rows()[1][0];
-    for object in files_containing(&env.home.path().join("store"), row) {
+    for object in files_containing(&env.home.path().join("store/us"), row) {
         fs::write(&object, fs::read(&object).unwrap().to_ascii_uppercase()).unwrap();
     }
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await;

@@ -280,7 +280,9 @@ impl<H: Host + Script + Files> Store<'_, H> {
 
     /// `words` are the file's name, and its digest unless `SHA256SUMS` has it.
     fn read_text(&self, tag: &str, words: &[String]) -> Result<String, Failure> {
-        self.document(self.step("", "read_document", words).env("TAG", tag))
+        self.read_any_copy(tag, |store| {
+            store.document(store.step("", "read_document", words).env("TAG", tag))
+        })
     }
 
     fn read_json<T: DeserializeOwned>(&self, tag: &str, words: &[String]) -> Result<T, Failure> {

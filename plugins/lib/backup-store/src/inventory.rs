@@ -4,7 +4,7 @@
 use crate::{
     Backup, BackupState, Coverage, StartRecord, Store,
     catalog::sorted_backups,
-    index::{IndexEntry, PinState, parse_mark, tag_of},
+    index::{IndexEntry, PinState, StartAdditions, parse_mark, tag_of},
     pieces::merge_all,
     to_json_line,
 };
@@ -31,6 +31,8 @@ pub struct Inventory {
     rings: BTreeMap<String, (u32, RingRecord)>,
     /// The tag and the part of each mark whose bad files may be in unmarked backups.
     unspread_marks: BTreeSet<(String, String)>,
+    /// The tags that have vanished from one of the stores.
+    with_lost_piece: BTreeSet<String>,
 }
 
 impl Inventory {
@@ -98,17 +100,24 @@ impl Inventory {
     ///
     /// # Errors
     /// Those of the JSON encoder.
-    pub fn start_line(&self, start: &StartRecord, mut ring: RingRecord) -> Result<String, Failure> {
+    pub fn start_line(
+        &self,
+        start: &StartRecord,
+        mut additions: StartAdditions,
+    ) -> Result<String, Failure> {
         #[derive(Serialize)]
-        struct StartWithRing<'a> {
+        struct WholeRecord<'a> {
             #[serde(flatten)]
             start: &'a StartRecord,
-            ring: RingRecord,
+            #[serde(flatten)]
+            additions: StartAdditions,
         }
         let own = self.rings.values().filter(|(number, _)| *number == OWN_RING);
         let known = own.filter_map(|(_, record)| record.id.clone()).min();
-        ring.id = known.or_else(|| Some(format!("{}-{}", start.job_ms, start.tag)));
-        to_json_line(&StartWithRing { start, ring })
+        if let Some(ring) = &mut additions.ring {
+            ring.id = known.or_else(|| Some(format!("{}-{}", start.job_ms, start.tag)));
+        }
+        to_json_line(&WholeRecord { start, additions })
     }
 
     /// Counts the backups with these tags as damaged.
@@ -140,12 +149,15 @@ impl Inventory {
         Ok(())
     }
 
-    /// Reports all damaged backups.
+    /// Reports all damaged backups, including those of which a store has lost its piece.
     ///
     /// # Errors
     /// The host refuses a report.
     pub fn report_damaged(&self, host: &impl Backups) -> Result<(), Failure> {
-        let damaged = self.backups.iter().filter(|backup| backup.is_damaged);
+        let damaged = self
+            .backups
+            .iter()
+            .filter(|backup| backup.is_damaged || self.with_lost_piece.contains(&backup.start.tag));
         self.report(host, damaged, BackupChange::Damaged)
     }
 }
@@ -188,6 +200,7 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
         };
         Ok(Inventory {
             backups: sorted_backups(&entries),
+            with_lost_piece: self.with_lost_piece(&entries, &indexes),
             entries,
             rings: records.into_iter().filter_map(numbered).collect(),
             indexes,

@@ -104,6 +104,50 @@ impl<H: Host + Script + Files> Store<'_, H> {
         ))
     }
 
+    /// Reads a document of which each piece has a copy. If the nearest copy gives a failure or a
+    /// blank answer, it tries those of all pieces.
+    pub(crate) fn read_any_copy(
+        &self,
+        tag: &str,
+        read: impl Fn(&Self) -> Result<String, Failure>,
+    ) -> Result<String, Failure> {
+        let (nearest, has_text) = (read(self), |text: &String| !text.trim().is_empty());
+        if self.is_single() || nearest.as_ref().is_ok_and(has_text) {
+            return nearest;
+        }
+        for (store, _) in self.clone().marking_damage(false).read_pieces(tag)? {
+            if let Some(text) = read(&store).ok().filter(has_text) {
+                if let Err(failure) = &nearest {
+                    let (title, why) = (store.title(), &failure.message);
+                    self.node().warn(&format!("uses the copy in {title}: {why}"));
+                }
+                return Ok(text);
+            }
+        }
+        nearest
+    }
+
+    /// Returns the tags of the backups of which one of the stores has lost its piece.
+    pub(crate) fn with_lost_piece(
+        &self,
+        merged: &BTreeMap<String, IndexEntry>,
+        indexes: &[BTreeMap<String, IndexEntry>],
+    ) -> BTreeSet<String> {
+        let (stores, mut tags) = (self.each(), BTreeSet::new());
+        for (tag, entry) in merged {
+            let coverage = entry.finish.as_ref().map(|finish| &finish.coverage);
+            let Some(Coverage::DataCenters(found)) = coverage else { continue };
+            let is_lost = |name: &String| {
+                let mut all = stores.iter().zip(indexes);
+                all.any(|(store, index)| store.serves(name) && !index.contains_key(tag))
+            };
+            if entry.data_centers.difference(found).any(is_lost) {
+                tags.insert(tag.clone());
+            }
+        }
+        tags
+    }
+
     /// Returns the stores in which the job has begun its backup. It asks only the node's own.
     ///
     /// # Errors

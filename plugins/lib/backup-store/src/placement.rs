@@ -31,7 +31,9 @@ fn parse_replication(statement: &str) -> Option<ReplicationMap> {
 
 impl<H: Host + Script + Files> Store<'_, H> {
     fn ask_placement(&self, tag: &str, name: &str, words: &[String]) -> Result<String, Failure> {
-        self.document(self.step(PLACEMENT_SCRIPT, name, words).env("TAG", tag))
+        self.read_any_copy(tag, |store| {
+            store.document(store.step(PLACEMENT_SCRIPT, name, words).env("TAG", tag))
+        })
     }
 
     fn placement(&self, backup: &Backup) -> Result<Placement, Failure> {

@@ -1,7 +1,7 @@
 //! A store for each data center. The machine plays a node of each in turn.
-use crate::{released::GOLDEN, site::Site};
+use crate::{last_good::reported, released::GOLDEN, site::Site};
 use quorate_backup_store::StoreOptions;
-use quorate_sdk::{Node, NodeFacts, PlanContext, RunContext, testing::facts};
+use quorate_sdk::{BackupChange, Node, NodeFacts, PlanContext, RunContext, testing::facts};
 use serde_json::{Value, json};
 
 fn ring() -> [NodeFacts; 2] {
@@ -58,7 +58,10 @@ fn released_store_becomes_one_of_two() {
     site.sh(&format!("echo '{}' >topology", json!(ring())));
     let stores = format!("dc1=file://{0}/new,dc2=file://{0}/store", site.machine.root);
     let (both, tagged) = (json!({"store": stores}), |tag| json!({"store": stores, "tag": tag}));
+    site.sh(r"printf '#!/bin/sh\necho 192.0.2.1 r Up Normal 7\n' >'bin/{quorate:nodetool}'");
+    site.sh("chmod +x bin/*");
     assert!(back_up(&site, "0", &both, &ring()).contains("the backup is complete"));
+    site.sh("rm 'bin/{quorate:nodetool}'");
     assert_eq!(site.sh("ls new/test/data"), "token_-5");
     assert_eq!([state(&site, &both), state(&site, &json!({}))], ["complete", "partial"]);
 
@@ -75,12 +78,24 @@ fn released_store_becomes_one_of_two() {
     site.sh("touch approvals");
     let refusal = site.backups("purge", json!({"tag": "backup-0"})).unwrap_err();
     assert!(refusal.message.contains("--allow-last"), "{refusal}");
+
+    // The other store has the ring and the placement too.
+    site.sh("mv new/test/backups/backup-0/SHA256SUMS .");
+    let (node, args) = site.node("job", "match", &both);
+    let store = StoreOptions::require(&args).unwrap().open(&node, "test").marking_damage(false);
+    assert!(store.own().unwrap().members("backup-0").is_err());
+    assert_eq!(store.members("backup-0").unwrap().len(), 2);
+    assert_eq!(store.tokens_of("backup-0", "192.0.2.1").unwrap(), ["7"]);
+    site.sh("mv SHA256SUMS new/test/backups/backup-0");
+
+    assert!(reported(&site, BackupChange::Damaged).is_empty());
     site.sh("rm store/test/index/backup-0.started.json");
     assert_eq!(state(&site, &both), "partial");
     for action in ["verify", "pin"] {
         let failure = site.backups(action, tagged("backup-0")).unwrap_err();
         assert!(failure.message.contains("the store of dc2 no longer has backup-0"), "{failure}");
     }
+    assert_eq!(reported(&site, BackupChange::Damaged), [0].into());
     site.sh("rm -r store");
     assert!(back_up(&site, "1", &both, &ring()[1..]).contains("the backup is partial"));
 

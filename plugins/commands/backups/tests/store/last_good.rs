@@ -5,7 +5,7 @@ use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Returns the numbers of the jobs whose backups were reported with this change.
-fn reported(site: &Site, change: BackupChange) -> BTreeSet<u64> {
+pub(crate) fn reported(site: &Site, change: BackupChange) -> BTreeSet<u64> {
     let backups = |line: &str| match serde_json::from_str(line).unwrap() {
         BackupReport::Changed { backups, to, .. } if to == change => backups,
         _ => Vec::new(),
