@@ -1,5 +1,6 @@
 //! `restore-cluster`, with a real rclone and a directory as the store.
-use crate::test_env::TestEnv;
+use crate::backup_store::create_store;
+use crate::test_env::{TestEnv, files_containing};
 use quorate_sim::{KeyspaceSpec, SimRelease::V5_0_4, SimSpec};
 use std::fs;
 
@@ -17,9 +18,7 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
         (env.sim.location(node), env.sim.tokens(node), env.sim.disk(node).rows("shop", "orders"))
     };
 
-    let (store, hosts) = (new.home.path().join("store"), new.home.path().join("hosts"));
-    fs::create_dir(&store).unwrap();
-    let store = format!("file://{}", store.display());
+    let (store, hosts) = (create_store(&new), new.home.path().join("hosts"));
 
     // The hosts are listed in the other order, so only their racks can pair them with the nodes.
     let expected = [1, 0, 2].map(|node| contents(&old, node));
@@ -40,7 +39,13 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
         hosts.display(),
         new.access_flags()
     );
-    let job = new.expect_cli(&line, 1, "the backup lacks the node").await.job_id();
+    // As in a backup of an older quorate, the stage `match` has to infer the missing tokens.
+    let placement = new.home.path().join(format!("store/old/backups/backup-{job}/placement.txt"));
+    let recorded = fs::read(&placement).unwrap();
+    fs::remove_file(&placement).unwrap();
+    let refused = new.expect_cli(&line, 1, "the backup lacks the node").await;
+    let job = refused.assert_stdout("accept-incomplete=true").job_id();
+    fs::write(&placement, recorded).unwrap();
     new.expect_cli(&format!("set {job} accept-incomplete=true"), 0, "").await;
     new.sim.hold("repair");
     let retry = format!("continue {job} --retry-failed");
@@ -59,5 +64,38 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
         assert!(!new.conf_text(node, "cassandra.yaml").contains("\nauto_bootstrap"));
     }
     new.expect_cli("topology --cluster copy", 0, "@1").await;
+    new.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn lost_roles_cause_a_restart_and_a_next_step() {
+    let bare = TestEnv::bare_spec(V5_0_4, 1);
+    let data_centers = SimSpec::uniform(1, 1, 1).data_centers;
+    let spec = SimSpec { data_centers, spares: 0, cluster_name: "old".into(), ..bare.clone() };
+    let (old, new) = (TestEnv::from_spec(spec).await, TestEnv::from_spec(bare).await);
+    let yaml = old.conf_text(0, "cassandra.yaml")
+        + "\nauthenticator: PasswordAuthenticator\nauthorizer: CassandraAuthorizer\n";
+    fs::write(old.sim.disk(0).conf().join("cassandra.yaml"), yaml).unwrap();
+    let (store, hosts) = (create_store(&new), new.home.path().join("hosts"));
+    let job = old.run_job("backup", &["--store", &store]).await.code(0).job_id();
+    let role = &old.sim.disk(0).rows("system_auth", "roles")[0];
+    for object in files_containing(&new.home.path().join("store"), role) {
+        fs::remove_file(object).unwrap();
+    }
+    let (dc, rack) = old.sim.location(0);
+    fs::write(&hosts, format!("{} dc={dc} rack={rack}\n", new.sim.address(0))).unwrap();
+    old.sim.stop().await.unwrap();
+
+    let line = format!(
+        "restore-cluster --name old --store {store} --tag backup-{job} --accept-incomplete \
+         --accept-loss system_auth --new-hosts {} {}",
+        hosts.display(),
+        new.access_flags()
+    );
+    new.expect_cli(&line, 0, "superuser cassandra with the password cassandra").await;
+    assert_eq!(new.launch_counts(), [0, 0, 2]);
+    assert!(new.sim.serves_clients(0));
+    assert!(!new.conf_text(0, "cassandra-env.sh").contains("superuser_setup_delay"));
     new.shutdown().await;
 }

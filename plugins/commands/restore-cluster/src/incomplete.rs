@@ -1,6 +1,8 @@
 //! Finds each host's source, also if the backup lacks its node, and judges what is left.
-use crate::pairing::part_of;
-use quorate_backup_store::{Acceptance, Backup, Damage, NodeSource, Part, Store, keyspace_of};
+use crate::{lost_tokens, pairing::part_of};
+use quorate_backup_store::{
+    Acceptance, Backup, Damage, Loss, NodeSource, Part, Store, keyspace_of,
+};
 use quorate_bootstrap::BootstrapHost;
 use quorate_node_data::FileList;
 use quorate_sdk::{Backups, Failure, NodeFacts, Outcome, Results, Tunables};
@@ -35,17 +37,26 @@ impl OldNode {
         {
             return Ok(Self { address, source, damage: store.known_damage(backup, own)? });
         }
-        let tokens = store.tokens_of(tag, &address)?;
-        if tokens.is_empty() {
-            let why = format!(
-                "the backup {tag} lacks the node {address}, and does not record its tokens: create \
-                 a cluster, and use `quorate restore --stream --accept-incomplete`"
-            );
-            return Err(Failure::new("refused", why));
-        }
         stored.retain(|part| part != own);
         stored.sort_by_key(|part| part.data_center != own.data_center);
         let mut source = first_readable(store, backup, &stored)?;
+        let mut tokens = store.tokens_of(tag, &address)?;
+        if tokens.is_empty() {
+            let refusal = |cause: &str| {
+                let why = format!(
+                    "the backup {tag} lacks the node {address}, and does not record its tokens. \
+                     {cause}. Create a cluster, and use `quorate restore --stream \
+                     --accept-incomplete`, which needs no tokens"
+                );
+                Failure::new("refused", why)
+            };
+            if stored.len() + 1 != backup.start.members as usize {
+                return Err(refusal("They can be inferred only if no other node is missing"));
+            }
+            let count = source.manifest.origin.identity.tokens.len();
+            tokens = lost_tokens::infer(store, tag, &stored, count)?
+                .ok_or_else(|| refusal("The other nodes' manifests do not show the whole ring"))?;
+        }
         source.manifest.origin.identity.tokens = tokens;
         Ok(Self { address, source, damage: Damage::total() })
     }
@@ -93,7 +104,8 @@ fn first_readable(
     found.ok_or_else(|| Failure::new("refused", format!("the backup {tag} has no usable node")))?
 }
 
-/// Checks that the operator accepts the damage that the runs of `stage` have found.
+/// Checks that the operator accepts the damage that the runs of `stage` have found. The run's
+/// value is `true` if roles may be lost.
 pub(crate) fn assess(
     store: &Store<'_, impl BootstrapHost + Backups + Results + Tunables>,
     tag: &str,
@@ -121,6 +133,7 @@ pub(crate) fn assess(
         count => format!("{} ({count} nodes are affected)", first.describe(address)),
     };
     acceptance.require(node, &what)?;
+    node.set_value(&losses.iter().any(Loss::is_of_roles))?;
     Ok(Outcome::done(match losses.is_empty() {
         true => "each range has a whole copy",
         false => "goes on with the accepted loss",

@@ -6,6 +6,7 @@
 mod default_role;
 mod incomplete;
 mod logins;
+mod lost_tokens;
 mod pairing;
 mod repair;
 mod run;

@@ -2,7 +2,7 @@
 use quorate_backup_store::{Acceptance, Damage, NodeFiles, Store, needs_replicas};
 use quorate_bootstrap::{BootstrapHost, prepare};
 use quorate_repair::embedded::{NodeRepair, SegmentHost};
-use quorate_sdk::{Args, Failure, Outcome, Results};
+use quorate_sdk::{Args, Failure, Outcome, Remedy, Results};
 use std::collections::BTreeMap;
 
 pub(crate) fn repair_damage(
@@ -31,7 +31,7 @@ pub(crate) fn repair_damage(
                      it with nodetool. Then run `quorate set {} accept-loss={keyspace}` and retry",
                     node.context().job
                 );
-                return Err(Failure::new("ring", why));
+                return Err(Failure::new("ring", why).with_remedy(Remedy::Retry));
             }
             Some(_) | None => {}
         }

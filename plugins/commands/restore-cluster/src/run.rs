@@ -79,7 +79,13 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups + Results + SegmentHost>(
         )),
         RestoreStage::Open => restored::open(node, args).map(|()| Outcome::done("serves clients")),
         RestoreStage::Logins => {
-            if node.refresh().is_ok_and(|facts| default_role::works_with_delay(&facts)) {
+            // If no role is left, nobody can log in until one node creates the default superuser.
+            // That must happen while the operator watches, and not at some later restart.
+            let must_search = context.target_index == 0
+                && node.values::<bool>("reassess")?.iter().any(|run| run.value == Some(true));
+            if !must_search
+                && node.refresh().is_ok_and(|facts| default_role::works_with_delay(&facts))
+            {
                 return Ok(Outcome::done("needs no restart"));
             }
             default_role::stop(node, args, &prepare::find_installation(node, args)?)?;

@@ -153,7 +153,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Stage {
             // A node cannot start while all seeds are down.
             max_concurrency: Some(1),
-            ..closed("logins", "Restart nodes before 4.1, so that roles can be changed", &hosts)
+            ..closed("logins", "Restart the nodes that must set up their roles", &hosts)
         },
         Stage {
             if_stopped: Some("some nodes may serve no clients: continue the job".into()),
@@ -174,6 +174,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     });
     if args.flag("no-auth")? {
         stages.retain(|stage| stage.name != "logins");
+    }
+    for stage in stages.iter_mut().take_while(|stage| stage.name != "open") {
+        stage.needs_all_nodes = true;
     }
     Ok(PlanDocument { stages })
 }

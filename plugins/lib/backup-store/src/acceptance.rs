@@ -5,11 +5,15 @@ use crate::{
     remains::{first_few, keyspace_of},
 };
 use quorate_membership::flags;
-use quorate_sdk::{Argument, ArgumentKind, Failure, Host, Node, ResultNote, Tunables, argument};
+use quorate_sdk::{
+    Argument, ArgumentKind, Failure, Host, Node, Remedy, ResultNote, Tunables, argument,
+};
 use std::collections::BTreeSet;
 
 const RISK: &str = "writes that only the lost copy had are gone, and rows that only it had \
                     deleted come back";
+const LOST_ROLES: &str = "create the lost roles again. If no role was left, Cassandra creates the \
+                          superuser cassandra with the password cassandra: change that now";
 
 /// The present values of `--accept-incomplete` and `--accept-loss`.
 #[derive(Clone, Debug)]
@@ -22,6 +26,7 @@ fn refusal(node: &Node<impl Host>, why: &str, settings: &str) -> Failure {
     let job = &node.context().job;
     let way = format!("run `quorate set {job} {settings}` and retry; no download is repeated");
     Failure::new("refused", format!("{why}. To go on with this job, {way}"))
+        .with_remedy(Remedy::Retry)
 }
 
 impl Acceptance {
@@ -98,6 +103,9 @@ impl Acceptance {
             losses.iter().for_each(|loss| node.warn(&loss.to_string()));
             let names = first_few(losses.iter().map(|loss| &loss.name), ", ");
             node.note(ResultNote::partial(format!("rows may be missing in {names}")));
+        }
+        if losses.iter().any(Loss::is_of_roles) {
+            node.note(ResultNote::next_step(LOST_ROLES));
         }
     }
 }

@@ -33,6 +33,11 @@ pub struct Loss {
 }
 
 impl Loss {
+    /// Returns `true` if the lost rows may be roles.
+    pub fn is_of_roles(&self) -> bool {
+        matches!(self.name.as_str(), "system_auth" | "system_auth.roles")
+    }
+
     /// Creates the loss of a range that is known from a running cluster.
     pub fn of_range(name: &str, range: &quorate_sdk::Range) -> Self {
         Self {
