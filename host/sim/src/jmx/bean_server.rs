@@ -112,7 +112,9 @@ impl BeanServer<'_> {
         }
         let mut beans = metric_beans::of_jvm(&self.call);
         if self.has_registered() {
-            beans.extend(metric_beans::of_cassandra(&self.call));
+            let scope = pattern.split([':', ',']).find_map(|key| key.strip_prefix("scope="));
+            let scope = scope.filter(|name| !name.contains(['*', '?']));
+            beans.extend(metric_beans::of_cassandra(&self.call, scope));
         }
         beans
     }

@@ -56,7 +56,9 @@ pub(super) fn of_pools(call: &CallContext<'_>) -> Vec<Bean> {
     beans
 }
 
-pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
+/// With a `scope`, only its beans are complete. A client reads each table with a call of its own.
+pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<Bean> {
+    let is_wanted = |table: &str| scope.is_none_or(|wanted| wanted == table);
     let (state, mut beans) = (call.state(), Vec::new());
     let counter = |count: u64| vec![("Count", Java::Long(count))];
     beans.push(metric("Compaction", "PendingTasks", gauge(state.pending_compactions)));
@@ -84,14 +86,15 @@ pub(super) fn of_cassandra(call: &CallContext<'_>) -> Vec<Bean> {
     let on_disk = disk.iter().flat_map(|disk| &disk.tables);
     let on_disk = on_disk.map(|table| (table.keyspace.as_str(), table.name.as_str()));
     let in_schema = schema.tables.keys().map(|(keyspace, name)| (keyspace.as_str(), name.as_str()));
-    for (keyspace, name) in BTreeSet::from_iter(on_disk.chain(in_schema)) {
+    let wanted = on_disk.chain(in_schema).filter(|(_, name)| is_wanted(name));
+    for (keyspace, name) in BTreeSet::from_iter(wanted) {
         let count = live_sstable_count(disk, &schema, keyspace, name);
         add(&format!("Table,keyspace={keyspace},scope={name}"), "LiveSSTableCount", gauge(count));
     }
     for keyspace in keyspaces() {
         let mut bytes = 0;
-        for (key @ (_, name), table) in schema.tables.iter().filter(|(name, _)| name.0 == *keyspace)
-        {
+        let own = schema.tables.iter().filter(|(key, _)| key.0 == *keyspace && is_wanted(&key.1));
+        for (key @ (_, name), table) in own {
             let size = live_bytes(disk, key, table);
             let group = format!("Table,keyspace={keyspace},scope={name}");
             add(&group, "LiveDiskSpaceUsed", counter(size));
