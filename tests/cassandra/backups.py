@@ -187,6 +187,9 @@ def destroyed_cluster_is_restored(cluster: Cluster, quorate: Quorate) -> None:
         cluster.nodes = hosts
         for host in hosts:
             commands.store.equip(host)
+            # As a stock node does, this one refuses `enablebinary` until gossip has settled.
+            with open(host.yaml.parent / "cassandra-env.sh", "a") as file:
+                file.write('JVM_OPTS="$JVM_OPTS -Dcassandra.skip_wait_for_gossip_to_settle=-1"\n')
         commands.restore_cluster(tag, hosts)
     down = [host.address for host in hosts if not host.serves()]
     assert not down, f"restore-cluster has ended, and {down} serve no clients"
@@ -196,6 +199,8 @@ def destroyed_cluster_is_restored(cluster: Cluster, quorate: Quorate) -> None:
     check_rows(oracles, cluster)
     varied_schema.check(cluster)
     check_reader(cluster)
+    # Before 4.1, this needs the restart in the stage `logins`.
+    cluster.execute("CREATE ROLE later", "DROP ROLE later")
 
 
 LONG = [
@@ -211,6 +216,7 @@ LONG = [
 ] + [
     Scenario(f"backups_on_{version}_{name}", run, SHAPE._replace(version=version))
     for version, name, run in (
+        ("3.11.17", "restore_a_destroyed_cluster", destroyed_cluster_is_restored),
         (VERSIONS[0], "restore_a_wiped_node", wiped_node_is_restored),
         (VERSIONS[1], "restore_a_destroyed_cluster", destroyed_cluster_is_restored),
     )

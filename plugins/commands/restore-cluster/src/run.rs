@@ -120,9 +120,10 @@ fn start<H: BootstrapHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failu
         manifest.storage_mode.as_deref(),
     )?;
     restored::check_closed(&own, &source.manifest.origin.identity.tokens)?;
+    // The other stages have the impact `none`, so they cannot wait for health.
     let goal = match node.stage()? {
-        RestoreStage::First => Condition::Mode { is: "NORMAL".into() },
-        _ => Condition::Healthy {},
+        RestoreStage::Join => Condition::Healthy {},
+        _ => Condition::Mode { is: "NORMAL".into() },
     };
     let launch = || restored::start(node, args, &own, &goal);
     if args.flag("no-auth")? || node.stage::<RestoreStage>()? == RestoreStage::Logins {

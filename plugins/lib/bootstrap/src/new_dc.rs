@@ -13,10 +13,10 @@ use crate::{
     temporary_settings::remove_temporary_settings,
 };
 use quorate_confedit::Yaml;
-use quorate_lifecycle::Release;
+use quorate_lifecycle::{Release, StartLimits};
 use quorate_sdk::{
-    Args, Argument, ArgumentKind, ArgumentRole, Failure, Node, NodeFacts, OnLost, Outcome,
-    PeerFiles, Select, Stage, argument,
+    Args, Argument, ArgumentKind, ArgumentRole, Failure, Node, NodeFacts, Outcome, PeerFiles,
+    Select, Stage, argument,
 };
 
 /// Describes `--num-tokens` and `--set`.
@@ -74,6 +74,7 @@ pub fn join(
 
 /// Lets the run's node serve clients, now and after a restart.
 pub fn open(node: &Node<impl BootstrapHost>, args: &Args) -> Result<(), Failure> {
-    edit_yaml(node, &find_paths(node, args)?.yaml, &remove_temporary_settings)?;
-    node.nodetool(["enablebinary"]).on_lost(OnLost::Again).check().map(drop)
+    let paths = find_paths(node, args)?;
+    edit_yaml(node, &paths.yaml, &remove_temporary_settings)?;
+    StartLimits::new(node, &paths).enable("enablebinary")
 }

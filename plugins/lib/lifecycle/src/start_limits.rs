@@ -215,7 +215,11 @@ impl<H: Host + Files + Nodetool> StartLimits<'_, H> {
         if is_on("start_rpc") == Some(true) { self.enable("enablethrift") } else { Ok(()) }
     }
 
-    fn enable(&self, command: &str) -> Result<(), Failure> {
+    /// Runs `enablebinary` or `enablethrift`, and repeats it while Cassandra is still starting.
+    ///
+    /// # Errors
+    /// nodetool fails for another reason, or the start takes more than five minutes.
+    pub fn enable(&self, command: &str) -> Result<(), Failure> {
         let mut tries = 1;
         loop {
             let end = self.node.nodetool([command]).on_lost(OnLost::Again).finish()?;
