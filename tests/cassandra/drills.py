@@ -87,5 +87,5 @@ def drill_passes_and_finds_damage(cluster: Cluster, quorate: Quorate) -> None:
 
 LONG = [Scenario("backups_drill_passes_and_finds_damage", drill_passes_and_finds_damage, SHAPE)] + [
     Scenario(f"backups_on_{version}_drill", drill_passes_and_finds_damage, SHAPE._replace(version=version))
-    for version in VERSIONS[:2]
+    for version in ("3.11.17", *VERSIONS[:2])
 ]

@@ -28,6 +28,7 @@ import own_plugins
 import procedures
 import repairs
 import restore_indexes
+import roll_backs
 import safety
 import scenarios
 import scripts
@@ -46,7 +47,7 @@ NIGHTLY = lookout.LONG + gates.LONG + discovery.LONG + cql_logins.LONG + procedu
 NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + membership.SCENARIOS + backups.LONG
 NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
-NIGHTLY += restore_indexes.LONG + drills.LONG
+NIGHTLY += restore_indexes.LONG + drills.LONG + roll_backs.LONG
 NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
