@@ -23,6 +23,7 @@ from tests.ledger.fault_cluster import BALLAST, BALLAST_SIZES, WRITE_TIMEOUT_SEC
 from tests.ledger.key_watch import KeyWatch
 from tests.ledger.model import Outcome
 from tests.ledger.operation import Moment
+from tests.ledger.restore_operations import HAS_FINDINGS
 from tests.ledger.ring_operations import host_flags
 from tests.ledger.tables import KEYSPACE, SINGLE_KEYSPACE
 from tests.ledger.testbed import new_testbed
@@ -166,6 +167,36 @@ def test_roll_back_waits_for_writes_to_stop(bed, store):
     check_ledger(bed, KEYSPACE)
 
 
+def test_roll_back_tells_read_repairs_from_writes(bed, store):
+    """One replica lacks the backup's rows, so a read after the load repairs it."""
+    coordinator, _, lagging = bed.nodes
+    bed.execute("CREATE KEYSPACE uneven WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 3}")
+    for name, kind in (("plain", "int"), ("counts", "counter")):
+        bed.execute(f"CREATE TABLE uneven.{name} (p int PRIMARY KEY, v {kind}) WITH speculative_retry = 'NONE'")
+    with link_cut(coordinator, lagging), bed.ledger.connect(coordinator.address) as connection:
+        connection.execute("INSERT INTO uneven.plain (p, v) VALUES (1, 1)", native.LOCAL_QUORUM)
+        # A replica drops the writes that arrive later than this.
+        time.sleep(WRITE_TIMEOUT_SECONDS)
+    tag = store.back_up("--table", "uneven").tag
+    words = ["restore", "--roll-back", "--tag", tag, "--table", "uneven", *THROUGH_LOAD, *QUICK_REPAIR]
+    for write, code, saying in (
+        ("UPDATE uneven.plain SET v = 2 WHERE p = 1 IF v = 1", HAS_FINDINGS, "writes or read repairs arrived"),
+        ("UPDATE uneven.counts SET v = v + 1 WHERE p = 1", HAS_FINDINGS, "counters were written"),
+        (None, 0, f"rolled back to {tag}"),
+    ):
+        with bed.console.spawn("restore", [str(bed.console.binary), *words]) as run:
+            # This stage waits out the write timeouts before it counts.
+            run.until(", verify, ", 300)
+            with bed.ledger.connect(lagging.address) as connection:
+                levels = (native.LOCAL_ONE, native.ALL, native.LOCAL_ONE)
+                reads = [connection.execute("SELECT JSON v FROM uneven.plain WHERE p = 1", level) for level in levels]
+                if write:
+                    connection.raw_rows(write, native.ALL)
+            assert (run.ended(300), bool(run.matching(saying))) == (code, True), run.tail()
+        assert reads == [[], [{"v": 1}], [{"v": 1}]]
+    bed.execute("DROP KEYSPACE uneven")
+
+
 def test_roll_back_creates_dropped_tables(bed, store):
     backup = back_up_under_load(bed, store, "--table", KEYSPACE)
     for dropped in (f"TABLE {INDEXED}", f"MATERIALIZED VIEW {VIEWED}_by_cell", f"TABLE {VIEWED}"):
@@ -179,7 +210,7 @@ def test_roll_back_creates_dropped_tables(bed, store):
 def test_safety_snapshot_undoes_a_roll_back(bed, store):
     counters = f"{KEYSPACE}.counters"
     tables, rows = ("--table", counters, "--table", VIEWED), rows_of(bed, counters)
-    backup = store.back_up(*tables, "--table", f"{VIEWED}_by_cell")
+    backup = store.back_up(*tables)
     bed.ledger.fill(40)
     run = store.expect(0, "restore", "--roll-back", "--tag", backup.tag, *tables, *THROUGH_LOAD, *QUICK_REPAIR)
     assert rows_of(bed, counters) == rows
