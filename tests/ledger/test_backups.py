@@ -273,6 +273,8 @@ def test_hung_repair_ends_without_a_restart(bed):
         while not logs.find(Moment.STREAM):
             assert run.process.poll() is None, run.tail()
             time.sleep(0.05)
+        # Files get connections of their own. Until those are open, a cut fails the stream.
+        wait_for("the first bytes", lambda: "sent to" in coordinator.tell("netstats"))
         with link_cut(coordinator, lagging):
             run.until("ending the hung repair", 240)
             wait_for("Cassandra to end the repair", lambda: coordinator.count_logged(ended) > earlier, 60)
