@@ -178,7 +178,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The last restore drill of {{ $labels.cluster }} has failed or is too old.
+          summary: A restore drill of {{ $labels.cluster }} has failed or is overdue.
           description: Run `quorate repairs status -c {{ $labels.cluster }}`.
 
       - alert: QuorateCheckHasFindings

@@ -343,7 +343,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: prod}
             exp_annotations:
-              summary: The last restore drill of prod has failed or is too old.
+              summary: A restore drill of prod has failed or is overdue.
               description: Run `quorate repairs status -c prod`.
 
   - name: QuorateCheckHasFindings

@@ -37,8 +37,8 @@ const METRICS: [(&str, &str); 42] = [
     ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
     ("drill_passed_timestamp_seconds", "Start of the cluster's last restore drill that passed."),
     ("drill_duration_seconds", "Duration of the cluster's last restore drill that passed."),
-    ("drill_failed", "1 if the cluster's last restore drill has failed."),
-    ("drill_overdue", "1 if drills are scheduled, and the last one has failed or is too old."),
+    ("drill_failed", "1 if the last restore drill has failed, or earlier damage still stands."),
+    ("drill_overdue", "1 if drills are scheduled, and have failed or are too old."),
     ("check_findings", "Findings of the checks that have an alarm, by command."),
     ("findings", "Findings of self-healing that have not ended, by rule and state."),
     ("heal_breaker_tripped", "1 if no rule acts until an admin resets the breaker."),
@@ -137,7 +137,7 @@ impl Samples {
             self.add("drill_passed_timestamp_seconds", &[own], (drill.began_at / 1000) as f64);
             self.add("drill_duration_seconds", &[own], (drill.duration_ms() / 1000) as f64);
         }
-        self.add("drill_failed", &[own], status.drills.failed_at().is_some());
+        self.add("drill_failed", &[own], status.drill_failed_at().is_some());
         self.add("drill_overdue", &[own], coverage.is_drill_overdue());
     }
 

@@ -134,6 +134,6 @@ pub struct Coverage {
     pub backup_overdue: bool,
     /// Null without a schedule.
     pub drill_deadline: Option<Timestamp>,
-    /// Drills are scheduled, and the last one has failed or is too old.
+    /// Drills are scheduled, and have failed or are too old.
     pub drill_overdue: bool,
 }

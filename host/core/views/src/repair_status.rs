@@ -4,7 +4,7 @@ use crate::{
     date_time, drill_text, duration, timestamp,
 };
 use quorate_journal::coverage::{
-    ClusterHistory, CompleteBackup, Drills, IgnoreReason, RepairState, TableStatus,
+    ClusterHistory, CompleteBackup, Drill, Drills, IgnoreReason, RepairState, TableStatus,
 };
 use serde_json::{Value, json};
 
@@ -21,8 +21,12 @@ pub struct RepairStatus {
     pub watched_since: Option<u64>,
     /// The newest complete backup.
     pub last_backup: Option<CompleteBackup>,
+    /// A complete backup was found damaged, and is not purged.
+    pub has_damaged_backup: bool,
     /// The newest restore drills.
     pub drills: Drills,
+    /// The oldest drill whose damage still stands.
+    pub drill_damage: Option<Drill>,
     /// The time of the status.
     pub at: u64,
 }
@@ -91,7 +95,9 @@ impl RepairStatus {
             tables_read_at: history.tables_read_at,
             watched_since: history.watched_since,
             last_backup: history.last_backup.clone(),
+            has_damaged_backup: history.has_damaged_backup(),
             drills: history.drills.clone(),
+            drill_damage: history.open_drill_damage().cloned(),
             at,
         }
     }
@@ -149,6 +155,18 @@ impl RepairStatus {
         })
     }
 
+    /// Returns since when the drills count as failed: the last one has failed, or damage stands.
+    pub fn drill_failed_at(&self) -> Option<u64> {
+        self.drill_damage.as_ref().map(|drill| drill.ended_at).or(self.drills.failed_at())
+    }
+
+    /// Names the node whose damage still stands.
+    pub fn drill_damage_text(&self) -> Option<String> {
+        let drill = self.drill_damage.as_ref()?;
+        let (node, job) = (drill.node.as_ref()?, &drill.job);
+        Some(format!("{node} has not passed a drill since job {job} found damage in its backup"))
+    }
+
     fn age(&self, time: Option<u64>) -> String {
         time.map_or("never".into(), |at| format!("{} ago", duration(self.at.saturating_sub(at))))
     }
@@ -195,6 +213,10 @@ impl RepairStatus {
             Some(CompleteBackup { began_at, job }) => {
                 format!("last backup of all keyspaces: {} (job {job})", self.age(Some(*began_at)))
             }
+            None if self.has_damaged_backup => "last backup of all keyspaces: none known\n\
+                     note: `backups verify` or a drill has found damage, and a damaged backup does \
+                     not count; see all backups with `quorate backups list`"
+                .into(),
             None => "last backup of all keyspaces: none known\n\
                      note: a backup with --table does not count, because it cannot restore a whole \
                      node; see all backups with `quorate backups list`"
@@ -207,6 +229,7 @@ impl RepairStatus {
                 format!("{title} restore drill: {age}, {text} (job {})", drill.job)
             }));
         }
+        lines.extend(self.drill_damage_text().map(|text| format!("warning: {text}")));
         lines.join("\n")
     }
 
@@ -255,5 +278,54 @@ impl RepairStatus {
             last_drill: self.drills.last.as_ref().map(DrillReport::new),
             last_passed_drill: self.drills.last_passed.as_ref().map(DrillReport::new),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_journal::coverage::ChangedBackups;
+    use quorate_schedule::JobId;
+
+    fn change(history: &mut ClusterHistory, to: &str) -> RepairStatus {
+        let to = serde_json::from_value(json!(to)).unwrap();
+        history.change_backups(&ChangedBackups { backups: vec![7], ring: None, to, at: 9 });
+        RepairStatus::new(history, &[], 99)
+    }
+
+    fn drill(history: &mut ClusterHistory, at: u64, node: &str, damaged: &[u64]) -> RepairStatus {
+        history.drills.add(&Drill {
+            ended_at: at,
+            began_at: 0,
+            job: JobId("job".into()),
+            has_passed: damaged.is_empty(),
+            tag: None,
+            node: Some(node.into()),
+            damaged_backups: damaged.to_vec(),
+        });
+        RepairStatus::new(history, &[], 99)
+    }
+
+    #[test]
+    fn damage_stands_until_its_node_passes_or_a_purge() {
+        let mut history = ClusterHistory::default();
+        change(&mut history, "damaged");
+        drill(&mut history, 10, "a", &[]);
+        drill(&mut history, 20, "a", &[7]);
+        drill(&mut history, 30, "b", &[7]);
+        let status = drill(&mut history, 40, "c", &[]);
+        assert_eq!(status.drill_failed_at(), Some(20));
+        assert!(status.text("prod").contains("warning: a has not passed a drill"));
+        assert_eq!(drill(&mut history, 50, "a", &[]).drill_failed_at(), Some(30));
+        assert_eq!(change(&mut history, "removed").drill_failed_at(), None);
+    }
+
+    #[test]
+    fn damage_is_named_if_no_backup_is_left() {
+        let mut history = ClusterHistory::default();
+        history.add_backup(CompleteBackup { began_at: 7, job: JobId("job".into()) });
+        let text = change(&mut history, "damaged").text("prod");
+        assert!(text.contains("has found damage") && !text.contains("--table"), "{text}");
+        assert!(!change(&mut history, "removed").text("prod").contains("damage"));
     }
 }

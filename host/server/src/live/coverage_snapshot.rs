@@ -26,7 +26,7 @@ impl CoverageSnapshot {
         let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);
         let backup_deadline = fleet.backup_deadline(cluster, last_backup).map(|at| at.min(lost_at));
         let last_passed = history.drills.last_passed.as_ref().map(|drill| drill.began_at);
-        let failed_at = history.drills.failed_at().unwrap_or(u64::MAX);
+        let failed_at = status.drill_failed_at().unwrap_or(u64::MAX);
         let drill_deadline = fleet.drill_deadline(cluster, last_passed).map(|at| at.min(failed_at));
         Self { backup_deadline, drill_deadline, status, history }
     }

@@ -1,7 +1,7 @@
 //! The facts about one cluster that outlive its jobs: its nodes, tables, repairs and last backup.
 use super::{
     backup::{ChangedBackups, CompleteBackup},
-    drills::Drills,
+    drills::{Drill, Drills},
     keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
     known_backups::KnownBackups,
     repair_cycles::RepairCycles,
@@ -178,6 +178,18 @@ impl ClusterHistory {
     /// cluster never had one.
     pub fn all_backups_lost_at(&self) -> Option<u64> {
         self.backups.last_loss().filter(|_| self.last_backup.is_none())
+    }
+
+    /// Returns `true` if a complete backup was found damaged, and is not purged.
+    pub fn has_damaged_backup(&self) -> bool {
+        self.backups.has_damaged()
+    }
+
+    /// Returns the oldest drill whose damage still stands: its node has not passed since, and the
+    /// damaged backups are not all purged.
+    pub fn open_drill_damage(&self) -> Option<&Drill> {
+        let mut open = self.drills.open_findings();
+        open.find(|drill| drill.damaged_backups.iter().any(|at| self.backups.is_stored(*at)))
     }
 
     /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.

@@ -84,6 +84,18 @@ impl Drills {
         }
     }
 
+    /// Returns the drills that have found damage on a node that has not passed since, oldest first.
+    pub(super) fn open_findings(&self) -> impl Iterator<Item = &Drill> {
+        self.recent.iter().filter(|found| {
+            let ends_it = |later: &Drill| {
+                later.has_passed
+                    && later.ended_at > found.ended_at
+                    && (found.node.is_none() || later.node == found.node)
+            };
+            !found.has_passed && !self.recent.iter().any(ends_it)
+        })
+    }
+
     /// Returns when the newest drill failed; `None` if it passed, or there is none.
     pub fn failed_at(&self) -> Option<u64> {
         self.last.as_ref().filter(|drill| !drill.has_passed).map(|drill| drill.ended_at)

@@ -70,6 +70,17 @@ impl KnownBackups {
             .find_map(|(at, known)| Some(CompleteBackup { began_at: *at, job: known.job.clone()? }))
     }
 
+    /// Returns `true` if the backup is known, and was not removed.
+    pub(super) fn is_stored(&self, began_at: u64) -> bool {
+        self.0.get(&began_at).is_some_and(|known| known.removed_at.is_none())
+    }
+
+    /// Returns `true` if a complete backup is damaged, and was not removed.
+    pub(super) fn has_damaged(&self) -> bool {
+        let mut complete = self.0.values().filter(|known| known.job.is_some());
+        complete.any(|known| known.removed_at.is_none() && known.lost_at().is_some())
+    }
+
     /// Returns when a complete backup was last removed or found damaged.
     pub(super) fn last_loss(&self) -> Option<u64> {
         self.0.values().filter(|known| known.job.is_some()).filter_map(KnownBackup::lost_at).max()

@@ -55,8 +55,8 @@ pub(super) fn notices(cluster: &Cluster) -> Markup {
         }
         @if cluster.is_drill_overdue {
             (notice(Tone::Warn, html! {
-                b { "Backups may not restore: " } "the last "
-                a href="#backup" { "restore drill" } " has failed or is too old."
+                b { "Backups may not restore: " } "a "
+                a href="#backup" { "restore drill" } " has failed or is overdue."
             }))
         }
         @if cluster.is_backup_overdue {
@@ -88,7 +88,11 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
                     "The last complete backup began " (relative(it.began_at, now)) ", in job "
                     (job_link(&it.job.0)) ". "
                 },
-                None => "No complete backup is known. A backup with --table does not count. ",
+                None => {
+                    "No complete backup is known. "
+                    @if coverage.status.has_damaged_backup { "A check has found damage. " }
+                    @else { "A backup with --table does not count. " }
+                },
             }
             @match coverage.backup_deadline {
                 Some(at) if at > now => { "It is overdue " (relative(at, now)) "." },
@@ -104,7 +108,7 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
 fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
     let last = &coverage.status.drills.last;
     let badge = match last {
-        Some(drill) if !drill.has_passed => Badge(Tone::Bad, "failed"),
+        _ if coverage.status.drill_failed_at().is_some() => Badge(Tone::Bad, "failed"),
         _ if coverage.is_drill_overdue() => Badge(Tone::Bad, "overdue"),
         Some(_) => Badge(Tone::Ok, "passed"),
         None => Badge(Tone::Idle, "no drill"),
@@ -119,6 +123,7 @@ fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
                 },
                 None => "No drill has tested a restore yet. ",
             }
+            @if let Some(text) = coverage.status.drill_damage_text() { (text) ". " }
             @if let Some(at) = coverage.drill_deadline.filter(|at| *at > now) {
                 "A drill is overdue " (relative(at, now)) "."
             }
