@@ -36,6 +36,13 @@ pub fn run<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backup
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    dispatch(node, args).map_err(quorate_backup_store::with_argument_remedy)
+}
+
+fn dispatch<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backups + Results>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let stage = node.context().stage.as_str();
     if stage == "list" {
         return list::print(node);

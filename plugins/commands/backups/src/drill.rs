@@ -87,9 +87,16 @@ fn find_unused_installation(
     let why = match answer(call.titled("looking for Cassandra's process"))?.lines().last() {
         Some("no") => return Ok(paths),
         Some("yes") => "Cassandra runs on this host, but a drill needs a spare one",
-        _ => "this account cannot see whether Cassandra runs on this host: use --sudo",
+        _ => why_hidden(&answer(step(node, SCRIPT, "print_privilege", &[]))?),
     };
     Err(Failure::new("refused", why))
+}
+
+fn why_hidden(privilege: &str) -> &'static str {
+    match privilege.lines().last() {
+        Some("root") => "even root cannot see whether Cassandra runs here: choose another host",
+        _ => "this account cannot see whether Cassandra runs on this host: use --sudo",
+    }
 }
 
 /// A node may have further addresses, be stopped, or run with another configuration.
@@ -204,6 +211,12 @@ mod tests {
         assert_eq!(choose(None, Some("b"), "a").unwrap(), "a");
         assert_eq!(choose(Some("b"), Some("b"), "a").unwrap(), "b");
         assert_eq!(choose(Some("c"), None, "").unwrap_err().code, "usage");
+    }
+
+    #[test]
+    fn root_is_not_told_to_use_sudo() {
+        assert!(!why_hidden("welcome\nroot\n").contains("--sudo"));
+        assert!(why_hidden("user\n").contains("--sudo"));
     }
 
     #[test]

@@ -248,3 +248,7 @@ run_drill() {
     echo "starting Cassandra, and reading all tables" >&2
     run_cassandra $queries
 }
+
+print_privilege() {
+    if [ "$(id -u)" = 0 ] || [ -n "${SUDO_USER-}" ]; then echo root; else echo user; fi
+}

@@ -115,6 +115,13 @@ pub fn run<H: Host + Script + Files + Nodetool + Backups + Results>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    dispatch(node, args).map_err(quorate_backup_store::with_argument_remedy)
+}
+
+fn dispatch<H: Host + Script + Files + Nodetool + Backups + Results>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let is_choosing = node.context().stage == LATEST_STAGE;
     let is_drill = matches!(Options::read(args)?.action, Action::Drill);
     let args = &if is_choosing || is_drill { args.clone() } else { with_chosen_tag(node, args)? };

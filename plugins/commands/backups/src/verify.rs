@@ -26,6 +26,8 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
         store.save_drill_damage(&store.inventory()?)?;
     }
     let result = verify_share(store, options, &backup, is_quick, &mut damaged);
+    // Every run sees the mark, but one line about it is enough.
+    let prints_failure = result.is_err() || node.context().target_index == 0;
     let result = result.and_then(|outcome| match backup.is_damaged && is_quick {
         true => {
             let why = format!("{tag} is marked as damaged: verify it without --quick");
@@ -35,7 +37,7 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     });
     if let Err(failure) = &result {
         store.report_damage(&damaged);
-        if !options.is_json {
+        if prints_failure && !options.is_json {
             let word = if damaged.is_empty() { "NOT VERIFIED" } else { "DAMAGED" };
             node.print(format!("{word}: {}", failure.message))?;
         }
@@ -130,7 +132,8 @@ fn verify_share<H: Host + Script + Files + Results>(
                 "tag": tag, "node": address, "result": "ok", "files": files, "bytes": size,
             }));
         } else {
-            passed += &format!("{address}: ok: {files} files, {}\n", bytes(size));
+            let word = if is_quick { "present, but not read" } else { "ok" };
+            passed += &format!("{address}: {word}: {files} files, {}\n", bytes(size));
         }
     }
     if node.context().target_index == 0 {

@@ -40,6 +40,13 @@ pub fn run<H: RestoreHost + Backups + Results>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    dispatch(node, args).map_err(quorate_backup_store::with_argument_remedy)
+}
+
+fn dispatch<H: RestoreHost + Backups + Results>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     if node.context().stage == LATEST_STAGE {
         return StoreOptions::require(args)?.open(node, &node.context().cluster).choose_latest(&[]);
     }

@@ -8,11 +8,11 @@ use crate::{
     stream::StreamRestore,
     table_metrics::ROWS,
 };
-use quorate_backup_store::{LATEST_STAGE, with_chosen_tag};
+use quorate_backup_store::{Damage, LATEST_STAGE, with_chosen_tag};
 use quorate_lifecycle::Paths;
 use quorate_node_data::answer;
 use quorate_sdk::{Args, Failure, Host, Node, Outcome};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A run's value has room for the positions of this many tables.
 const MAX_EMPTY_TABLES: usize = 1500;
@@ -22,6 +22,10 @@ const MAX_EMPTY_TABLES: usize = 1500;
 /// # Errors
 /// The step that failed. No stage before `truncate` or `load` changes any row.
 pub fn run<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+    dispatch(node, args).map_err(quorate_backup_store::with_argument_remedy)
+}
+
+fn dispatch<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     let options = RestoreOptions::read(args)?;
     let Source::Store(store) = &options.source else { return run_stage(node, args) };
     let store = store.open(node, options.from_cluster.unwrap_or(&node.context().cluster));
@@ -96,11 +100,22 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
             restore.step("clean_up").check()?;
             Ok(Outcome::done(match rolls_back || restore.options.old_name.is_some() {
                 true => "removed the job's files".into(),
+                false if lacks_part(restore)? => "loaded no rows: this node needs a repair".into(),
                 false => format!("merged {} with the live data", restore.options.tag),
             }))
         }
         other => Err(Failure::usage(format!("restore has no stage '{other}'"))),
     }
+}
+
+/// Returns `true` if the backup has no usable part for the run's node.
+fn lacks_part(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<bool, Failure> {
+    if restore.store.is_none() {
+        return Ok(false);
+    }
+    let node = restore.node;
+    let saved = node.value_of::<BTreeMap<String, Damage>>("download", &node.facts().key)?;
+    Ok(saved.value.unwrap_or_default().values().any(|damage| damage.is_total))
 }
 
 /// Makes the positions of the node's empty tables the run's value, with the number of all.

@@ -1,19 +1,32 @@
 //! The stages of `--roll-back` that follow the download and its checks.
 use quorate_sdk::{AfterFailure, Stage};
 
-const QUESTION: &str = "The tables and their views will be emptied and loaded again, so all later \
-                        writes are lost. Stop the clients of these tables now, until the stage \
-                        repair begins. A safety snapshot keeps the present rows";
+const MAX_NAMED: usize = 10;
 const HALF_DONE: &str = "The tables may be empty or lack rows. Keep their clients stopped, and \
                          retry; do not skip a node. To get the old rows back instead, roll back \
                          with --snapshot and the name before-restore-ID, with this job's id.";
 
+fn question(names: &[String]) -> String {
+    let describe = |name: &String| match name.contains('.') {
+        true => name.clone(),
+        false => format!("all saved tables of {name}"),
+    };
+    let mut named = Vec::from_iter(names.iter().take(MAX_NAMED).map(describe));
+    named.extend((names.len() > MAX_NAMED).then(|| format!("{} more", names.len() - MAX_NAMED)));
+    format!(
+        "These tables and their views will be emptied and loaded again, with no further question: \
+         {}. All later writes are lost. Stop the clients of these tables now, until the stage \
+         repair begins. A safety snapshot keeps the present rows",
+        named.join(", ")
+    )
+}
+
 /// From `truncate` to `load` the tables lack rows, so no health check may hold these stages.
-pub(crate) fn stages() -> [Stage; 7] {
+pub(crate) fn stages(names: &[String]) -> [Stage; 7] {
     let half_done = |stage| Stage { if_stopped: Some(HALF_DONE.into()), ..stage };
     [
         Stage {
-            no_way_back: Some(QUESTION.into()),
+            no_way_back: Some(question(names)),
             once: true,
             ..Stage::at_once("quiet", "Check that all nodes are up, and that writes have stopped")
         },
@@ -40,4 +53,17 @@ pub(crate) fn stages() -> [Stage; 7] {
             ..Stage::at_once("repair", "Repair the tables; their clients may run again")
         },
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn question_names_the_tables() {
+        let [first, ..] = stages(&["shop.orders".into(), "logs".into()]);
+        assert!(first.no_way_back.unwrap().contains(": shop.orders, all saved tables of logs. "));
+        let many = Vec::from_iter((0..12).map(|number| format!("a.t{number}")));
+        assert!(question(&many).contains("a.t9, 2 more. "));
+    }
 }

@@ -96,7 +96,7 @@ pub fn manifest() -> Manifest {
         table.roles.retain(|role| *role != ArgumentRole::Keyspaces);
     }
     let shared = [LATEST_STAGE, "check", "download", "schema", "tables", "statements"];
-    let of_roll_back = roll_back_plan::stages().map(|stage| stage.name);
+    let of_roll_back = roll_back_plan::stages(&[]).map(|stage| stage.name);
     Manifest {
         arguments: [own, transfer, embedded::arguments()].concat(),
         dry_run_stages: vec![LATEST_STAGE.into(), "preview".into()],
@@ -371,7 +371,7 @@ fn import_stages(
     let compare = Stage::at_once("tables", "Compare each table with the backup's schema");
     stages.push(Stage { refresh: creates, ..compare });
     if options.rolls_back {
-        stages.extend(roll_back_plan::stages());
+        stages.extend(roll_back_plan::stages(options.transfer.names()));
         return Ok(stages);
     }
     let mut notes = vec![repair_note(&options.transfer)];

@@ -23,6 +23,10 @@ pub struct Acceptance {
 }
 
 fn refusal(node: &Node<impl Host>, why: &str, settings: &str) -> Failure {
+    // This stage is the dry run of a restore, which nobody continues.
+    if node.context().stage == "preview" {
+        return Failure::new("refused", why).with_remedy(Remedy::NewJob);
+    }
     let job = &node.context().job;
     let way = format!("run `quorate set {job} {settings}` and retry; no download is repeated");
     Failure::new("refused", format!("{why}. To go on with this job, {way}"))

@@ -64,7 +64,9 @@ mark_damage() (
 fail_damaged() {
     [ -z "${NO_DAMAGE_MARKS-}" ] || fail "$2"
     mark_damage "$1" || fail "$2; the damage cannot be marked in the store, so make a new backup now, with --full"
-    fail "$2; backups marked as damaged: $(wc -l <"$scratch/users"); make a new backup now"
+    marked_tags=$(awk 'NR <= 3 { printf "%s%s", (NR > 1 ? ", " : ""), $0 }
+        END { if (NR > 3) printf " and %d more", NR - 3 }' "$scratch/users")
+    fail "$2; backups marked as damaged: $marked_tags; make a new backup now"
 }
 
 # fail_document MESSAGE: for a record of the whole backup. An unfinished one may not have it yet.

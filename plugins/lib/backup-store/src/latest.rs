@@ -115,7 +115,7 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
             return Err(Failure::new("absent", self.describe_empty()?));
         }
         self.spread_damage(inventory, true)?;
-        let advice = "choose a tag from `quorate backups list`";
+        let advice = "choose a tag from `quorate backups list` with the same store";
         let ring = self.intended_ring(inventory, advice)?;
         let created_ms = node.context().created_ms;
         let finished = Vec::from_iter(inventory.backups.iter().rev().filter(|backup| {
@@ -126,7 +126,10 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
         let is_complete =
             |backup: &&&Backup| backup.state() == BackupState::Complete && !backup.is_damaged;
         let Some(chosen) = finished.iter().find(is_complete) else {
-            let why = format!("this ring has no complete backup{condition}: {advice}");
+            let newest = finished.first().map_or_else(String::new, |newest| {
+                format!(" ({} is {})", newest.start.tag, newest.state_word())
+            });
+            let why = format!("this ring has no complete backup{condition}{newest}: {advice}");
             return Err(Failure::new("absent", why));
         };
         let tag = &chosen.start.tag;

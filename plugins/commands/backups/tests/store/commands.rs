@@ -36,6 +36,7 @@ fn damage_is_found_and_not_inherited() {
     site.sh(&format!("rm {}", site.object("two")));
     let failure = site.backups("verify", json!({"quick": true})).unwrap_err();
     assert!(failure.message.contains("bad files: 1"), "{failure}");
+    assert!(failure.message.contains("marked as damaged: backup-"), "{failure}");
     assert_eq!(site.complete_tags(), [""; 0]);
     assert!(site.backup("2", json!({})).unwrap().contains("of which 8 B were uploaded"));
     site.backups("verify", json!({})).unwrap();

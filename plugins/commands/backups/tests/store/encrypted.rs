@@ -52,7 +52,9 @@ fn keys_are_told_apart_even_without_the_marker() {
         site.sh(loss);
         assert_refused(&site, Some(OTHER_KEY), PREPARE, "wrong key");
         for failure in [site.backup("1", json!({})), site.backups("list", json!({}))] {
-            assert!(failure.unwrap_err().message.contains("give their key"), "{loss}");
+            let failure = failure.unwrap_err();
+            assert!(failure.message.contains("give their key"), "{loss}");
+            assert_eq!(failure.details().remedy, Some(quorate_sdk::Remedy::CorrectArgument));
         }
     }
     step(&site, Some(KEY), PREPARE).unwrap();

@@ -1,6 +1,8 @@
 //! Restores of backups with bad files.
 use crate::{restores::site_with_backup, site::Site};
-use quorate_backup_store::{Damage, NodeFiles, NodeSource, PLACEMENT_SCRIPT, StoreOptions};
+use quorate_backup_store::{
+    Acceptance, Damage, NodeFiles, NodeSource, PLACEMENT_SCRIPT, StoreOptions,
+};
 use quorate_node_data::testing::Machine;
 use serde_json::json;
 
@@ -13,6 +15,9 @@ fn stream_needs_consent_for_damage_and_then_for_loss() {
     let late = site.restore(given.clone()).unwrap_err().message;
     assert!(late.contains("SSTables in shop.carts"), "{late}");
     assert!(late.contains("`quorate set job accept-incomplete=true`"), "{late}");
+    let (node, _) = site.node("job", "preview", &given);
+    let dry = Acceptance::read(&node).unwrap().require(&node, "bad").unwrap_err().message;
+    assert!(dry.contains("--accept-incomplete") && !dry.contains("quorate set"), "{dry}");
 
     given["accept-incomplete"] = json!(true);
     let known = site.restore(given.clone()).unwrap_err().message;
@@ -27,6 +32,20 @@ fn stream_needs_consent_for_damage_and_then_for_loss() {
     given["accept-loss"] = json!(["shop"]);
     site.restore(given).unwrap();
     assert_eq!(site.sh("cat streamed"), "two");
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn node_without_a_part_reports_no_merge() {
+    let (site, given) = (Site::new(), json!({"tag": "backup-1", "table": ["shop"]}));
+    for (damage, expected) in
+        [(json!({}), "merged backup-1"), (json!({"part": Damage::total()}), "loaded no rows")]
+    {
+        site.node("job", "download", &given).0.set_value(&damage).unwrap();
+        let (node, args) = site.node("job", "clear", &given);
+        let outcome = format!("{:?}", command_restore::run(&node, &args).unwrap());
+        assert!(outcome.contains(expected), "{outcome}");
+    }
 }
 
 #[test]

@@ -59,6 +59,11 @@ fn latest_is_complete_and_stays_the_same() {
     assert_eq!(chosen_tag(&site.node("job", "pin", &given).0, "latest").unwrap(), "n-2");
     site.sh("rm store/test/index/n-2.*");
     assert!(run(&site, "pin", &given).unwrap_err().contains("has no backup n-2"));
+    let (node, args) = site.node("job", "latest", &given);
+    let store = quorate_backup_store::StoreOptions::require(&args).unwrap().open(&node, "test");
+    let mut inventory = store.inventory().unwrap();
+    let found = store.newest_complete(&mut inventory, "", &|it, _| it.start.tag == "n-3");
+    assert!(found.is_err_and(|failure| failure.message.contains("(n-3 is damaged)")));
     site.sh("printf copy >ring");
     assert!(run(&site, "latest", &given).unwrap_err().contains("this ring has no complete"));
 }
