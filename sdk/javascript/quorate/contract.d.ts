@@ -209,10 +209,10 @@ export type BackupChange =
 /** The answer of `backups.context`. */
 export type BackupContext = {
   /**
-   * The `created-ms` of the newest damaged backup, as reported by the last drill that found
-   * damage. The store may not know of it, so a purge should keep the backups up to that one.
+   * The last drills that have passed or found damage, oldest first. The store may not know of
+   * that damage yet.
    */
-  damagedInDrill?: number;
+  drills?: DrillResult[];
   /**
    * A server runs the job. The command should then remove a ring's last complete backup only
    * if an argument with `needs-approval` allows that.
@@ -220,8 +220,6 @@ export type BackupContext = {
   hasApprovals?: boolean;
   /** The `node` of the last drill that passed, so that the next can take another. */
   lastDrilled?: string;
-  /** The `tag` of the last drill that passed, unless a drill has found damage since. */
-  passedInDrill?: string;
   /** The `replication` map of each keyspace that is not local to a node, as in CQL. */
   replication?: Record<string, Record<string, string>>;
   /** The job's ring, without an id. */
@@ -481,6 +479,18 @@ export type CqlRows = {
 export type DataTransfer = {
   /** The limit that the command keeps on each node, if it has one. */
   bytesPerSecond?: number;
+};
+
+/** A drill that has passed, or has found damage. */
+export type DrillResult = {
+  /** The time of the result, in milliseconds since 1970. */
+  at?: number;
+  /** The `created-ms` of the backups that it has reported as damaged. Empty if it has passed. */
+  damaged?: number[];
+  /** The `node` of its report, if it has made one. */
+  node?: string;
+  /** The `tag` of its report, if it has made one. */
+  tag?: string;
 };
 
 /** The member `extra` of an error. */
@@ -1173,6 +1183,11 @@ export type Stage = {
   keepsServing?: boolean;
   /** The maximum number of nodes at a time, even if the operator allows more. */
   maxConcurrency?: number;
+  /**
+   * The job cannot succeed without a node of this stage, so the host does not advise to go on
+   * without one. The operator can still skip it.
+   */
+  needsAllNodes?: boolean;
   /** The stage calls `machines`, so a job without a provider is refused. */
   needsProvider?: boolean;
   /** With the impact `load` or `down`: no run starts while a node joins, leaves or moves. */

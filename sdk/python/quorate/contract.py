@@ -203,6 +203,18 @@ BackupChange = Literal[
     "removed",
 ]
 
+# A drill that has passed, or has found damage.
+DrillResult = TypedDict("DrillResult", {
+    # The time of the result, in milliseconds since 1970.
+    "at": int,
+    # The `created-ms` of the backups that it has reported as damaged. Empty if it has passed.
+    "damaged": list[int],
+    # The `node` of its report, if it has made one.
+    "node": str | None,
+    # The `tag` of its report, if it has made one.
+    "tag": str | None,
+}, total=False)
+
 # A node of a `RingRecord`.
 _RingRecordMemberRequired = TypedDict("_RingRecordMemberRequired", {
     # The node's host id.
@@ -230,16 +242,14 @@ RingRecord = TypedDict("RingRecord", {
 
 # The answer of `backups.context`.
 BackupContext = TypedDict("BackupContext", {
-    # The `created-ms` of the newest damaged backup, as reported by the last drill that found
-    # damage. The store may not know of it, so a purge should keep the backups up to that one.
-    "damaged-in-drill": int | None,
+    # The last drills that have passed or found damage, oldest first. The store may not know of
+    # that damage yet.
+    "drills": list[DrillResult],
     # A server runs the job. The command should then remove a ring's last complete backup only
     # if an argument with `needs-approval` allows that.
     "has-approvals": bool,
     # The `node` of the last drill that passed, so that the next can take another.
     "last-drilled": str | None,
-    # The `tag` of the last drill that passed, unless a drill has found damage since.
-    "passed-in-drill": str | None,
     # The `replication` map of each keyspace that is not local to a node, as in CQL.
     "replication": dict[str, dict[str, str]],
     # The job's ring, without an id.
@@ -1085,6 +1095,9 @@ _StageOptional = TypedDict("_StageOptional", {
     "keeps-serving": bool,
     # The maximum number of nodes at a time, even if the operator allows more.
     "max-concurrency": int | None,
+    # The job cannot succeed without a node of this stage, so the host does not advise to go on
+    # without one. The operator can still skip it.
+    "needs-all-nodes": bool,
     # The stage calls `machines`, so a job without a provider is refused.
     "needs-provider": bool,
     # With the impact `load` or `down`: no run starts while a node joins, leaves or moves.

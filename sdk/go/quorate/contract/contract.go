@@ -258,9 +258,9 @@ const BackupChangeRemoved = "removed"
 
 // The answer of `backups.context`.
 type BackupContext struct {
-	// The `created-ms` of the newest damaged backup, as reported by the last drill that found
-	// damage. The store may not know of it, so a purge should keep the backups up to that one.
-	DamagedInDrill *int64 `json:"damaged-in-drill,omitzero"`
+	// The last drills that have passed or found damage, oldest first. The store may not know of
+	// that damage yet.
+	Drills []DrillResult `json:"drills,omitzero"`
 
 	// A server runs the job. The command should then remove a ring's last complete backup only
 	// if an argument with `needs-approval` allows that.
@@ -268,9 +268,6 @@ type BackupContext struct {
 
 	// The `node` of the last drill that passed, so that the next can take another.
 	LastDrilled string `json:"last-drilled,omitzero"`
-
-	// The `tag` of the last drill that passed, unless a drill has found damage since.
-	PassedInDrill string `json:"passed-in-drill,omitzero"`
 
 	// The `replication` map of each keyspace that is not local to a node, as in CQL.
 	Replication map[string]map[string]string `json:"replication,omitzero"`
@@ -476,6 +473,21 @@ type CqlRows struct {
 type DataTransfer struct {
 	// The limit that the command keeps on each node, if it has one.
 	BytesPerSecond *int64 `json:"bytes-per-second,omitzero"`
+}
+
+// A drill that has passed, or has found damage.
+type DrillResult struct {
+	// The time of the result, in milliseconds since 1970.
+	At int64 `json:"at,omitzero"`
+
+	// The `created-ms` of the backups that it has reported as damaged. Empty if it has passed.
+	Damaged []int64 `json:"damaged,omitzero"`
+
+	// The `node` of its report, if it has made one.
+	Node string `json:"node,omitzero"`
+
+	// The `tag` of its report, if it has made one.
+	Tag string `json:"tag,omitzero"`
 }
 
 // The member `extra` of an error.
@@ -1198,6 +1210,10 @@ type Stage struct {
 
 	// The maximum number of nodes at a time, even if the operator allows more.
 	MaxConcurrency *int64 `json:"max-concurrency,omitzero"`
+
+	// The job cannot succeed without a node of this stage, so the host does not advise to go on
+	// without one. The operator can still skip it.
+	NeedsAllNodes bool `json:"needs-all-nodes,omitzero"`
 
 	// The stage calls `machines`, so a job without a provider is refused.
 	NeedsProvider bool `json:"needs-provider,omitzero"`
