@@ -126,7 +126,12 @@ fn download_manifest<H: RestoreHost>(
     let own = own.as_ref();
     if let Some(part) = own {
         if manifest_unless_lost(store, tag, part)?.is_some() {
-            return result.and_then(|()| accept_known_damage(restore, (store, &backup), part));
+            if result.is_err() {
+                // With the digest, the step takes a bad manifest from a pin.
+                let call = restore.step("download_manifest").env("PART", &name);
+                call.env("MANIFEST_SHA256", &part.manifest_sha256).check()?;
+            }
+            return accept_known_damage(restore, (store, &backup), part);
         }
         store.report_damage(&[]);
     } else if !result

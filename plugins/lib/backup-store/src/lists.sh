@@ -98,8 +98,10 @@ find_pins() {
 # has_digest FILE SHA256: if the digest is empty, the file only has to exist.
 has_digest() { [ -f "$1" ] && { [ -z "$2" ] || [ "$(sha256_of "$1")" = "$2" ]; }; }
 
+# Without LIST_SHA256, the manifest has the list's digest.
 is_good_part() {
-    has_digest "$1/$TAG.json" "${MANIFEST_SHA256-}" && has_digest "$1/$TAG.txt" "${LIST_SHA256-}"
+    has_digest "$1/$TAG.json" "${MANIFEST_SHA256-}" && has_digest "$1/$TAG.txt" "${LIST_SHA256-}" &&
+        { [ -n "${LIST_SHA256-}" ] || grep -qF "$(sha256_of "$1/$TAG.txt")" "$1/$TAG.json"; }
 }
 
 # add_pinned_part PART LOCAL_DIRECTORY: takes manifest and list from a pin if one of them is bad.
