@@ -7,6 +7,7 @@ import hashlib
 import json
 import shutil
 import statistics
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -200,9 +201,11 @@ def start_case(quorate: Path, size: Size, home: Path, bucket: Bucket, results: R
         bucket.reset({})
         stack.callback(shutil.rmtree, make_home(home))
         # Compiles the plugins.
-        for words in (["backup"], ["backups", "list"], ["restore", "--tag", "any", "--table", "shop"]):
-            measure_job(cluster, ["plan", *words, *STORE], disk, temporary_disks)
-        measure_job(cluster, ["plan", "repair"], disk, temporary_disks)
+        restore = ["restore", "--tag", "any", "--table", "shop", *STORE]
+        for words in (["backup", *STORE], ["backups", "list", *STORE], restore, ["repair"]):
+            command = [str(quorate), "plan", *words, *cluster.login]
+            plan = subprocess.run(command, env=cluster.environment, capture_output=True, text=True, check=False)
+            assert plan.returncode == 0, plan.stderr
         yield Case(size, cluster, bucket, nodes, temporary_disks, results)
 
 
