@@ -44,7 +44,8 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
     let recorded = fs::read(&placement).unwrap();
     fs::remove_file(&placement).unwrap();
     let refused = new.expect_cli(&line, 1, "the backup lacks the node").await;
-    let job = refused.assert_stdout("accept-incomplete=true").job_id();
+    // The replication is unknown too, so nothing proves that `shop` has another copy.
+    let job = refused.assert_stdout("accept-loss=shop").job_id();
     fs::write(&placement, recorded).unwrap();
     new.expect_cli(&format!("set {job} accept-incomplete=true"), 0, "").await;
     new.sim.hold("repair");
