@@ -98,21 +98,26 @@ find_pins() {
 # has_digest FILE SHA256: if the digest is empty, the file only has to exist.
 has_digest() { [ -f "$1" ] && { [ -z "$2" ] || [ "$(sha256_of "$1")" = "$2" ]; }; }
 
-# Without LIST_SHA256, the manifest has the list's digest.
+# is_good_part MANIFEST LIST: without LIST_SHA256, the list's digest must be in the manifest.
 is_good_part() {
-    has_digest "$1/$TAG.json" "${MANIFEST_SHA256-}" && has_digest "$1/$TAG.txt" "${LIST_SHA256-}" &&
-        { [ -n "${LIST_SHA256-}" ] || grep -qF "$(sha256_of "$1/$TAG.txt")" "$1/$TAG.json"; }
+    has_digest "$1" "${MANIFEST_SHA256-}" && has_digest "$2" "${LIST_SHA256-}" &&
+        { [ -n "${LIST_SHA256-}" ] || grep -qF "$(sha256_of "$2")" "$1"; }
 }
 
-# add_pinned_part PART LOCAL_DIRECTORY: takes manifest and list from a pin if one of them is bad.
+# add_pinned_part PART LOCAL_DIRECTORY: replaces a bad manifest or list with a pin's copy.
 add_pinned_part() {
-    if is_good_part "$2"; then return; fi
+    if is_good_part "$2/$TAG.json" "$2/$TAG.txt"; then return; fi
     find_pins
     for pin in $pins; do
         get_directory "lists/$1" "$scratch/pinned" --include "/$pin.json" --include "/$pin.txt"
-        for ending in json txt; do
-            [ ! -f "$scratch/pinned/$pin.$ending" ] || mv "$scratch/pinned/$pin.$ending" "$2/$TAG.$ending"
-            if is_good_part "$2"; then return; fi
+        pinned=$scratch/pinned/$pin endings='json txt'
+        # The pin's manifest may be the bad one, and must not replace a good one.
+        if ! is_good_part "$pinned.json" "$pinned.txt" && is_good_part "$2/$TAG.json" "$pinned.txt"; then
+            endings=txt
+        fi
+        for ending in $endings; do
+            [ ! -f "$pinned.$ending" ] || mv "$pinned.$ending" "$2/$TAG.$ending"
+            if is_good_part "$2/$TAG.json" "$2/$TAG.txt"; then return; fi
         done
     done
 }
@@ -124,7 +129,7 @@ is_good_document() {
     has_digest "$1/$2" "${expected:-none}"
 }
 
-# add_pinned_document LOCAL_DIRECTORY NAME [SHA256]: takes a bad file of backups/TAG from a pin.
+# add_pinned_document LOCAL_DIRECTORY NAME [SHA256]: replaces a bad file with a pin's copy.
 add_pinned_document() {
     if is_good_document "$@"; then return; fi
     find_pins

@@ -70,8 +70,7 @@ sort_out_known() {
 inspect_part() {
     open_store
     get_part "$PART" "$scratch/part"
-    if has_digest "$scratch/part/$TAG.json" "$MANIFEST_SHA256" &&
-        has_digest "$scratch/part/$TAG.txt" "$LIST_SHA256"; then
+    if is_good_part "$scratch/part/$TAG.json" "$scratch/part/$TAG.txt"; then
         sort_out_known "$scratch/part/$TAG.txt"
     else
         confirm_records_absent "$scratch/part"

@@ -29,6 +29,9 @@ fn pinned_backup_outlives_the_released_purge() {
     site.sh("cd store/test/lists/*; cmp *.txt && cmp *.json && cmp ../../backups/*/ring.json");
     site.sh("cd store/test; truncate -s 9 backups/*golden/nodes.json lists/*/*golden.txt");
     assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");
+    site.sh("truncate -s 9 store/test/lists/*/*@*.json");
+    assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");
+    site.sh("cd store/test/lists/*; cp backup-golden.json *@*.json");
     site.sh("cd store/test/lists/*; cp *@*.txt backup-golden.txt; echo x >>backup-golden.json");
     assert_eq!(site.restored_rows("backup-golden").unwrap(), "one\ntwo");
     site.sh(&released_purge("backup-golden"));
