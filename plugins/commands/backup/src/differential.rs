@@ -1,5 +1,5 @@
 //! The stages of `backup --store`.
-use crate::snapshot::{NodeSnapshot, UploadResult, corrupt_files, script_for};
+use crate::snapshot::{NodeSnapshot, UploadResult, corrupt_files, snapshot_script};
 use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
     StartAdditions, StartRecord, Store, to_json_line,
@@ -144,7 +144,7 @@ pub(crate) struct NodeUpload<'a, H> {
 impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
-        let script = [RECORDS, &script_for(name), include_str!("differential.sh")].concat();
+        let script = [RECORDS, &snapshot_script(), include_str!("differential.sh")].concat();
         self.own_store.step(&script, name, directories).env("TAG", tag)
     }
 

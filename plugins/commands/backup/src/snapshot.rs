@@ -8,13 +8,10 @@ use quorate_sdk::{
 
 const DISK_GUARD: &str =
     concat!("print_disk_guard() {\ncat <<'END'\n", include_str!("disk_guard.sh"), "END\n}\n");
-/// The steps that call `guard_disks`.
-const GUARDING_STEPS: [&str; 3] = ["note_snapshot", "upload_data", "upload_once"];
 
-/// Returns the shell functions for a step on the snapshot.
-pub(crate) fn script_for(step: &str) -> String {
-    let guard = if GUARDING_STEPS.contains(&step) { DISK_GUARD } else { "" };
-    [CHECK_SSTABLES_SCRIPT, include_str!("backup.sh"), guard].concat()
+/// Returns the shell functions for the steps on a snapshot.
+pub(crate) fn snapshot_script() -> String {
+    [CHECK_SSTABLES_SCRIPT, include_str!("backup.sh"), DISK_GUARD].concat()
 }
 
 /// The result of a node's upload.
@@ -38,7 +35,7 @@ pub(crate) struct NodeSnapshot<'a, H> {
 
 impl<H: Host + Nodetool + Replicas + Script + Cql> NodeSnapshot<'_, H> {
     pub(crate) fn step(&self, name: &str) -> Call<'_> {
-        step(self.node, &script_for(name), name, &self.directories).env("TAG", &self.tag)
+        step(self.node, &snapshot_script(), name, &self.directories).env("TAG", &self.tag)
     }
 
     pub(crate) fn ask_origin(&self) -> Result<Origin, Failure> {

@@ -12,7 +12,7 @@ impl<H: Host + Script + Files> Store<'_, H> {
         backup.finish.as_ref().filter(|finish| finish.finished_ms <= created_ms)
     }
 
-    /// Returns the one of the [parts](Self::parts) that has this name.
+    /// Returns the [part](Self::parts) with this name.
     ///
     /// # Errors
     /// Those of [`Self::parts`].
@@ -28,12 +28,6 @@ impl<H: Host + Script + Files> Store<'_, H> {
         let (finish, members) = (self.earlier_finish(backup), backup.start.members.max(1));
         let is_complete = finish.is_some_and(|finish| finish.nodes >= members);
         is_complete.then(|| self.chosen_parts(backup, None, self.place())).transpose()
-    }
-
-    /// Returns the run's position in its stage, and the number of runs.
-    pub(crate) fn place(&self) -> [usize; 2] {
-        let context = self.node().context();
-        [context.target_index as usize, context.target_count.max(1) as usize]
     }
 
     /// Returns one share of the [parts](Self::parts), or of those with this name.

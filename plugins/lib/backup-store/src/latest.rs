@@ -117,11 +117,10 @@ impl<H: Host + Script + Files + Backups> Store<'_, H> {
         self.spread_damage(inventory, true)?;
         let advice = "choose a tag from `quorate backups list` with the same store";
         let ring = self.intended_ring(inventory, advice)?;
-        let created_ms = node.context().created_ms;
         let finished = Vec::from_iter(inventory.backups.iter().rev().filter(|backup| {
             inventory.ring_of(backup) == Some(ring)
                 && fits(backup, inventory.label_of(backup))
-                && backup.finish.as_ref().is_some_and(|finish| finish.finished_ms <= created_ms)
+                && self.earlier_finish(backup).is_some()
         }));
         let is_complete =
             |backup: &&&Backup| backup.state() == BackupState::Complete && !backup.is_damaged;

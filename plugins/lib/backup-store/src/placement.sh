@@ -35,7 +35,7 @@ read_keyspaces() {
     open_store
     get_part "$PART" "$scratch/part"
     list=$scratch/part/$TAG.txt
-    [ -f "$list" ] && [ "$(sha256_of "$list")" = "$LIST_SHA256" ] || list=/dev/null
+    has_digest "$list" "$LIST_SHA256" || list=/dev/null
     awk '{ sub(/\/.*/, "", $3) } !seen[$3]++ { print $3 }' "$list" >"$scratch/answer"
     hand_over "$scratch/answer"
 }

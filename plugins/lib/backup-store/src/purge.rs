@@ -95,7 +95,8 @@ impl<'a, H: Host + Script + Files + Backups + Results> Store<'a, H> {
         let ring = (!purge.takes_all_rings).then(|| self.intended_ring(&inventory, advice));
         let (ring, now_ms) = (ring.transpose()?, node.host().now_ms());
         let mut reasons = choose(&inventory, &purge.target, ring, now_ms)?;
-        // No rule relies on such a backup. But it may be whole again, so it does not expire early.
+        // A backup that has failed a drill may still pass one. So the purge keeps what the rules
+        // keep in either case.
         if !drilled.tags().is_empty() {
             inventory.add_damaged(drilled.tags());
             let further = choose(&inventory, &purge.target, ring, now_ms)?;

@@ -212,9 +212,14 @@ impl<'a, H: Host + Script + Files> Store<'a, H> {
 
     /// Returns the run's share of a list that the nodes of the stage divide among themselves.
     pub fn share_of<T>(&self, all: Vec<T>) -> Vec<T> {
-        let context = self.node.context();
-        let (index, count) = (context.target_index as usize, context.target_count.max(1) as usize);
+        let [index, count] = self.place();
         all.into_iter().skip(index).step_by(count).collect()
+    }
+
+    /// Returns the run's position in its stage, and the number of runs.
+    pub(crate) fn place(&self) -> [usize; 2] {
+        let context = self.node.context();
+        [context.target_index as usize, context.target_count.max(1) as usize]
     }
 
     /// Calls the function `name` of a script, with the functions of `store.sh` at hand. The

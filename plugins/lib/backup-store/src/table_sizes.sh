@@ -23,9 +23,7 @@ sum_listed_tables() {
     export RCLONE_BWLIMIT="$BANDWIDTH"
     get_part "$PART" "$scratch/part"
     list=$scratch/part/$TAG.txt
-    if [ ! -f "$list" ] || [ "$(sha256_of "$list")" != "$LIST_SHA256" ]; then
-        fail "the file list of $PART is missing or damaged"
-    fi
+    has_digest "$list" "$LIST_SHA256" || fail "the file list of $PART is missing or damaged"
     awk '{ split($3, name, "[/-]"); print name[1] "." name[2], $2 }' "$list" >"$scratch/sizes"
     hand_over_sums
 }
