@@ -63,8 +63,8 @@ pub struct BackupContext {
     /// The `node` of the last drill that passed, so that the next can take another.
     #[serde(skip_serializing_if = "is_default")]
     pub last_drilled: Option<String>,
-    /// The last drills that have passed or found damage, oldest first. The store may not know of
-    /// that damage yet.
+    /// The last drills of the job's store that have passed or found damage, oldest first. The store
+    /// may not know of that damage yet.
     #[serde(skip_serializing_if = "is_default")]
     pub drills: Vec<DrillResult>,
     /// The `replication` map of each keyspace that is not local to a node, as in CQL.
@@ -110,6 +110,10 @@ pub enum BackupReport {
         tag: String,
         /// The address of the node whose part it is.
         node: String,
+        /// The `created-ms` of the job that made the backup. With it, a pass does not end the alarm
+        /// for a newer backup.
+        #[serde(default, skip_serializing_if = "is_default")]
+        backup: Option<u64>,
     },
     /// The state of earlier backups has changed.
     Changed {

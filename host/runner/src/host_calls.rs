@@ -79,7 +79,7 @@ use machine_calls::MachineCalls;
 use outage_hold::OutageHold;
 use peer_calls::PeerCalls;
 use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, WaitResult};
-use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record};
+use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record, coverage::JobStores};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BackupHistory, BoxFuture, CallError, CqlCall, CqlStatements,
     HostCalls, JmxAnswer, JmxCall, ProgressCount,
@@ -106,6 +106,7 @@ pub(crate) struct JobResources {
     pub(crate) peers: Arc<PeerTargets>,
     pub(crate) machines: Option<Arc<MachineDirectory>>,
     pub(crate) backup_history: Option<Arc<dyn BackupHistory>>,
+    pub(crate) stores: JobStores,
     pub(crate) statements: Option<Arc<dyn CqlStatements>>,
     pub(crate) forgets: CleanupTasks,
     pub(crate) handed_on: Arc<UnsettledActions>,
@@ -159,6 +160,7 @@ impl NodeCalls {
         let JobResources {
             statements,
             backup_history,
+            stores,
             journal,
             ranges,
             repairs,
@@ -236,8 +238,12 @@ impl NodeCalls {
             log: log.clone(),
             directory: machines,
         };
-        let backups =
-            BackupCalls { history: backup_history, access: access.clone(), log: log.clone() };
+        let backups = BackupCalls {
+            history: backup_history,
+            stores,
+            access: access.clone(),
+            log: log.clone(),
+        };
         let repairs = RepairCalls {
             job: repairs,
             access: access.clone(),

@@ -37,7 +37,7 @@ const METRICS: [(&str, &str); 42] = [
     ("backup_overdue", "1 if the cluster's schedule has made no complete backup in time."),
     ("drill_passed_timestamp_seconds", "Start of the cluster's last restore drill that passed."),
     ("drill_duration_seconds", "Duration of the cluster's last restore drill that passed."),
-    ("drill_failed", "1 if the last restore drill has failed, or earlier damage still stands."),
+    ("drill_failed", "1 if the last restore drill has not passed, or an earlier failure stands."),
     ("drill_overdue", "1 if drills are scheduled, and have failed or are too old."),
     ("check_findings", "Findings of the checks that have an alarm, by command."),
     ("findings", "Findings of self-healing that have not ended, by rule and state."),

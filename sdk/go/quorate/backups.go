@@ -72,8 +72,9 @@ func (b Backups) ReportMade(complete bool) error {
 }
 
 // ReportDrill says that this job, which has the role `drill`, restores a node's part of a backup.
-func (b Backups) ReportDrill(tag, node string) error {
-	return b.report(map[string]any{"event": "drill", "tag": tag, "node": node})
+// createdMS is that of the job that made the backup.
+func (b Backups) ReportDrill(tag, node string, createdMS int64) error {
+	return b.report(map[string]any{"event": "drill", "tag": tag, "node": node, "backup": createdMS})
 }
 
 // ReportChanged marks the backups of the jobs created at these times as `damaged`, `intact` or

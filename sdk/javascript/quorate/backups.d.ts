@@ -30,7 +30,7 @@ export interface Backups {
   /** Says that this job makes a backup. A complete one counts once all nodes are done. */
   reportMade(backup: { complete: boolean }): void;
   /** Says that this job, which has the role `drill`, restores a node's part of a backup. */
-  reportDrill(tag: string, node: string): void;
+  reportDrill(tag: string, node: string, backupCreatedMs: number): void;
   /** Changes the backups of the jobs created at these times. No `ring` means the job's. */
   reportChanged(createdMs: number[], to: 'damaged' | 'intact' | 'removed', options?: { ring?: RingRecord }): void;
 }

@@ -19,7 +19,9 @@ export const backupsOf = (host) => ({
   groupRings: (rings) => JSON.parse(host.groupRings(JSON.stringify(rings))),
   jobState: (job) => JSON.parse(host.jobState(words([job])[0])),
   reportMade: ({ complete }) => host.reportBackups(JSON.stringify({ event: 'made', complete })),
-  reportDrill: (tag, node) => host.reportBackups(JSON.stringify({ event: 'drill', tag, node })),
+  reportDrill(tag, node, createdMs) {
+    host.reportBackups(JSON.stringify({ event: 'drill', tag, node, backup: wholeMs(createdMs) }));
+  },
   reportChanged(createdMs, to, { ring } = {}) {
     host.reportBackups(JSON.stringify({ event: 'changed', backups: createdMs.map(wholeMs), ring, to }));
   },

@@ -65,9 +65,13 @@ class Backups:
         """Says that this job makes a backup. A complete one counts once all nodes are done."""
         self._host.report_backups(json.dumps({"event": "made", "complete": complete}))
 
-    def report_drill(self, tag: str, node: str) -> None:
-        """Says that this job, which has the role `drill`, restores a node's part of a backup."""
-        self._host.report_backups(json.dumps({"event": "drill", "tag": tag, "node": node}))
+    def report_drill(self, tag: str, node: str, created_ms: int) -> None:
+        """Says that this job, which has the role `drill`, restores a node's part of a backup.
+
+        `created_ms` is that of the job that made the backup.
+        """
+        report = {"event": "drill", "tag": tag, "node": node, "backup": created_ms}
+        self._host.report_backups(json.dumps(report))
 
     def report_changed(
         self,

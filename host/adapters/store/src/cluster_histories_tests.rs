@@ -43,6 +43,8 @@ async fn add_job(
     let mut created = created_record(ring.clone(), Policy::default());
     (created.job, created.command.name) = (JobId(id.into()), command.into());
     created.command.reports_backups = ["reporter", "drill"].contains(&command).then_some(true);
+    let url = if id == "copy" { "s3://copy" } else { "s3://original" };
+    created.command.arguments.insert("store".into(), url.into());
     if command == "drill" {
         created.command.roles = serde_json::from_value(json!({"command": ["drill"]})).unwrap();
     }
@@ -101,6 +103,7 @@ async fn reports_reach_the_ring_of_the_backup_at_once() {
     for (job, ring, records, has_backup) in [
         (("made", "reporter"), &own, made, true),
         (("forbidden", "plugin"), &own, removed(None), true),
+        (("copy", "reporter"), &own, removed(None), true),
         (("elsewhere", "reporter"), &other, removed(None), true),
         (("named", "reporter"), &other, removed(Some(&own)), false),
     ] {

@@ -2,7 +2,7 @@
 use crate::history_rows::{HistoryChange, HistoryError, unreadable};
 use quorate_journal::{
     FoldError, JobView, JournalEntry, Record,
-    coverage::{BackupReports, ChangedBackups, RepairCycle},
+    coverage::{BackupReports, ChangedBackups, JobStores, RepairCycle},
 };
 use quorate_ports::{JobId, StoreError};
 use quorate_sql::{Connection, sql};
@@ -145,8 +145,10 @@ impl QueuedJob<'_> {
                 let of_keyspace = change.repairs_of(database, &repaired.keyspace)?;
                 of_keyspace.add(topology.partitioner, repaired, *at);
             }
-            if let Some(backup) = view.as_ref().and_then(|view| reports.complete_backup(view)) {
-                change.history.add_backup(backup);
+            if let Some(view) = &view
+                && let Some(backup) = reports.complete_backup(view)
+            {
+                change.history.add_backup(backup, &JobStores::of(&view.definition));
             }
             if let Some(drill) = &reports.drill.result {
                 change.history.drills.add(drill);

@@ -10,9 +10,12 @@ use serde::Serialize;
 pub struct DrillReport {
     job: String,
     passed: bool,
+    /// False if the drill ended before it tested anything.
+    started: bool,
+    found_damage: bool,
     began: Timestamp,
     duration_ms: u64,
-    /// Null if the drill failed before it chose a backup.
+    /// Null if the drill ended before its restore.
     tag: Option<String>,
     /// The node whose part was restored.
     node: Option<String>,
@@ -23,6 +26,8 @@ impl DrillReport {
         Self {
             job: drill.job.0.clone(),
             passed: drill.has_passed,
+            started: drill.has_started(),
+            found_damage: drill.has_found_damage(),
             began: Timestamp::new(drill.began_at),
             duration_ms: drill.duration_ms(),
             tag: drill.tag.clone(),
@@ -33,7 +38,11 @@ impl DrillReport {
 
 /// Describes a drill: `passed in 2h10m with the part of 10.0.0.1 in nightly-2rwq63lq`.
 pub fn drill_text(drill: &Drill) -> String {
-    let result = if drill.has_passed { "passed in" } else { "failed after" };
+    if !drill.has_started() {
+        return "could not start, and tested nothing".into();
+    }
+    let failure = if drill.has_found_damage() { "found damage after" } else { "failed after" };
+    let result = if drill.has_passed { "passed in" } else { failure };
     let part = drill.node.as_ref().zip(drill.tag.as_ref());
     let part = part.map(|(node, tag)| format!(" with the part of {node} in {tag}"));
     format!("{result} {}{}", duration(drill.duration_ms()), part.unwrap_or_default())

@@ -25,8 +25,8 @@ pub struct RepairStatus {
     pub has_damaged_backup: bool,
     /// The newest restore drills.
     pub drills: Drills,
-    /// The oldest drill whose damage still stands.
-    pub drill_damage: Option<Drill>,
+    /// A drill whose failure still stands.
+    pub drill_failure: Option<Drill>,
     /// The time of the status.
     pub at: u64,
 }
@@ -97,7 +97,7 @@ impl RepairStatus {
             last_backup: history.last_backup.clone(),
             has_damaged_backup: history.has_damaged_backup(),
             drills: history.drills.clone(),
-            drill_damage: history.open_drill_damage().cloned(),
+            drill_failure: history.open_drill_failure().cloned(),
             at,
         }
     }
@@ -155,16 +155,21 @@ impl RepairStatus {
         })
     }
 
-    /// Returns since when the drills count as failed: the last one has failed, or damage stands.
+    /// Returns since when the drills count as failed: the last one has not passed, or an earlier
+    /// failure stands.
     pub fn drill_failed_at(&self) -> Option<u64> {
-        self.drill_damage.as_ref().map(|drill| drill.ended_at).or(self.drills.failed_at())
+        self.drill_failure.as_ref().map(|drill| drill.ended_at).or(self.drills.failed_at())
     }
 
-    /// Names the node whose damage still stands.
-    pub fn drill_damage_text(&self) -> Option<String> {
-        let drill = self.drill_damage.as_ref()?;
-        let (node, job) = (drill.node.as_ref()?, &drill.job);
-        Some(format!("{node} has not passed a drill since job {job} found damage in its backup"))
+    /// Describes the failure that still stands.
+    pub fn drill_failure_text(&self) -> Option<String> {
+        let drill = self.drill_failure.as_ref()?;
+        let (job, tag) = (&drill.job, drill.tag.as_deref().unwrap_or("the damaged backup"));
+        let since = format!("a drill on {tag} or a newer backup since job {job}");
+        Some(match drill.node.as_ref().filter(|_| drill.has_found_damage()) {
+            Some(node) => format!("{node} has not passed {since} found damage"),
+            None => format!("no node has passed {since} failed"),
+        })
     }
 
     fn age(&self, time: Option<u64>) -> String {
@@ -229,7 +234,7 @@ impl RepairStatus {
                 format!("{title} restore drill: {age}, {text} (job {})", drill.job)
             }));
         }
-        lines.extend(self.drill_damage_text().map(|text| format!("warning: {text}")));
+        lines.extend(self.drill_failure_text().map(|text| format!("warning: {text}")));
         lines.join("\n")
     }
 
@@ -284,12 +289,13 @@ impl RepairStatus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_journal::coverage::ChangedBackups;
+    use quorate_journal::coverage::{ChangedBackups, JobStores};
     use quorate_schedule::JobId;
 
     fn change(history: &mut ClusterHistory, to: &str) -> RepairStatus {
         let to = serde_json::from_value(json!(to)).unwrap();
-        history.change_backups(&ChangedBackups { backups: vec![7], ring: None, to, at: 9 });
+        let stores = JobStores::default();
+        history.change_backups(&ChangedBackups { backups: vec![7], ring: None, stores, to, at: 9 });
         RepairStatus::new(history, &[], 99)
     }
 
@@ -300,6 +306,8 @@ mod tests {
             job: JobId("job".into()),
             has_passed: damaged.is_empty(),
             tag: None,
+            backup: None,
+            stores: JobStores::default(),
             node: Some(node.into()),
             damaged_backups: damaged.to_vec(),
         });
@@ -321,9 +329,23 @@ mod tests {
     }
 
     #[test]
+    fn refusal_failure_and_damage_read_differently() {
+        let mut last = drill(&mut ClusterHistory::default(), 10, "a", &[7]).drills.last.unwrap();
+        assert!(drill_text(&last).starts_with("found damage after"));
+        last.damaged_backups.clear();
+        assert_eq!(drill_text(&last), "could not start, and tested nothing");
+        assert_eq!(json!(DrillReport::new(&last))["started"], false);
+        last.tag = Some("nightly".into());
+        assert!(drill_text(&last).starts_with("failed after"));
+    }
+
+    #[test]
     fn damage_is_named_if_no_backup_is_left() {
         let mut history = ClusterHistory::default();
-        history.add_backup(CompleteBackup { began_at: 7, job: JobId("job".into()) });
+        history.add_backup(
+            CompleteBackup { began_at: 7, job: JobId("job".into()) },
+            &JobStores::default(),
+        );
         let text = change(&mut history, "damaged").text("prod");
         assert!(text.contains("has found damage") && !text.contains("--table"), "{text}");
         assert!(!change(&mut history, "removed").text("prod").contains("damage"));

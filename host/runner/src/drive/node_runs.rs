@@ -17,7 +17,9 @@ use crate::{
     replay::Replay,
 };
 use quorate_contract::{NodeFacts, NodeState, RunContext};
-use quorate_journal::{ExecutionSite, Record, RunHistory, RunSettings, RunStart};
+use quorate_journal::{
+    ExecutionSite, Record, RunHistory, RunSettings, RunStart, coverage::JobStores,
+};
 use quorate_ports::{HostCalls as _, Outcome, RunInput, STUBS_VERSION};
 use quorate_ring::NodeId;
 use quorate_schedule::{Impact, JobEvent, NodePhase, Policy, Transition};
@@ -324,6 +326,7 @@ impl Driver {
             readings: self.readings.clone(),
             uploads: self.deps.uploads.clone(),
             backup_history: self.deps.backup_history.clone(),
+            stores: JobStores::of(&self.definition),
             statements: self.deps.statements.clone(),
             peers: self.peers.clone(),
             machines: self.machines.clone(),

@@ -3,7 +3,7 @@ use super::{call_error, call_log::CallLog, node_access::NodeAccess, to_json};
 use quorate_contract::BackupReport;
 use quorate_journal::{
     BackupCall, CallAnswer, CallRequest, JobCall, Record,
-    coverage::{backup_context, group_rings},
+    coverage::{JobStores, backup_context, group_rings},
 };
 use quorate_ports::{BackupHistory, CallError, JobId};
 use serde_json::Value;
@@ -12,6 +12,7 @@ use std::sync::Arc;
 /// The parts of a run that these calls need.
 pub(super) struct BackupCalls {
     pub(super) history: Option<Arc<dyn BackupHistory>>,
+    pub(super) stores: JobStores,
     pub(super) access: Arc<NodeAccess>,
     pub(super) log: Arc<CallLog>,
 }
@@ -40,7 +41,8 @@ impl BackupCalls {
                 let history = history?;
                 let known = history.history(topology.identity()).await?;
                 let drills = known.map(|known| known.drills).unwrap_or_default();
-                to_json(drills.added_to(backup_context(&topology, history.has_approvals())))
+                let context = backup_context(&topology, history.has_approvals());
+                to_json(drills.added_to(context, &self.stores))
             }
             BackupCall::GroupRings(records) => {
                 let known = history?.history(topology.identity()).await?;

@@ -62,18 +62,27 @@ pub(crate) fn run<H: Host + Script + Files + Backups>(
         let why = format!("{tag} is from Cassandra {line}, whose nodes cannot start from a backup");
         return Err(Failure::new("refused", why));
     }
-    node.host().report_backups(&BackupReport::Drill { tag: tag.clone(), node: address.clone() })?;
+    let (queries, script) = (args.texts("query")?, [DOWNLOAD_SCRIPT, SCRIPT].concat());
+    let [preparation, drill] = ["prepare_drill", "run_drill"].map(|function| {
+        store
+            .part_step(&script, function, &queries, tag, &part)
+            .env("DIRECTORIES", directories.join("\n"))
+            .env("INSTALLATION", paths.home.clone().unwrap_or_default())
+            .env("LINE", line.to_string())
+            .stdin(include_str!("QuorateDrill.java"))
+    });
+    // An unfit host says nothing about the backup, so it must fail before the report.
+    run_step(&store, preparation)?;
+    node.host().report_backups(&BackupReport::Drill {
+        tag: tag.clone(),
+        node: address.clone(),
+        backup: Some(backup.start.job_ms),
+    })?;
     let what = format!("the part of {address} in {tag} ({})", bytes(part.files.bytes));
     node.progress(&format!("restoring and reading {what}"));
-    let queries = args.texts("query")?;
-    let call = store
-        .part_step(&[DOWNLOAD_SCRIPT, SCRIPT].concat(), "run_drill", &queries, tag, &part)
-        .env("DIRECTORIES", directories.join("\n"))
-        .env("INSTALLATION", paths.home.unwrap_or_default())
-        .env("LINE", line.to_string())
+    let call = drill
         .env("JSON", args.flag("json")?.to_string())
-        .env("REQUIRE_ROWS", args.flag("require-rows")?.to_string())
-        .stdin(include_str!("QuorateDrill.java"));
+        .env("REQUIRE_ROWS", args.flag("require-rows")?.to_string());
     run_step(&store, call).map_err(|failure| failure.because(&what))?;
     Ok(Outcome::done(format!("the drill has passed: Cassandra has read {what}")))
 }

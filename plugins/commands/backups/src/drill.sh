@@ -49,10 +49,16 @@ end_drill() {
     rm -rf "$scratch"
 }
 
+# fail_access ACTION
+fail_access() {
+    [ "$(print_privilege)" = root ] || fail "$(id -un) cannot $1: use --sudo"
+    fail "$(id -un) cannot $1: check its permissions, and that its disk is writable and not full"
+}
+
 # Takes the host for this drill, removes what a killed one has left, and sets $work.
 claim_host() {
     find_places >"$scratch/places"
-    IFS= read -r first <"$scratch/places" || fail "$(id -un) cannot enter $DIRECTORIES: use --sudo"
+    IFS= read -r first <"$scratch/places" || fail_access "enter $DIRECTORIES"
     command -v flock >/dev/null || fail "flock is not on the PATH: install util-linux"
     exec 8<"$first"
     flock -n 8 || fail "another drill runs on this host"
@@ -60,7 +66,7 @@ claim_host() {
     trap end_drill EXIT
     remove_drill
     while IFS= read -r place; do
-        mkdir -p "$place/$private/data" || fail "$(id -un) cannot write to $place: use --sudo"
+        mkdir -p "$place/$private/data" || fail_access "write to $place"
     done <"$scratch/places"
 }
 
@@ -226,20 +232,25 @@ run_cassandra() {
     esac
 }
 
-# run_drill SELECT...: reads QuorateDrill.java. It is one step, so that it keeps the lock,
-# and removes the data even if quorate has died.
-run_drill() {
+# Reads QuorateDrill.java. As a step of its own, it checks that the host can run a drill.
+prepare_drill() {
     umask 077
     open_store
     claim_host
     cat >"$work/QuorateDrill.java"
+    find_cassandra
+    compile_reader
+}
+
+# run_drill SELECT...: reads QuorateDrill.java. It is one step, so that it keeps the lock,
+# and removes the data even if quorate has died.
+run_drill() {
+    prepare_drill
     queries=0
     for query; do
         queries=$((queries + 1))
         printf %s "$query" >"$work/query-$queries"
     done
-    find_cassandra
-    compile_reader
     download_sstables
     check_data_files
     # Otherwise the download's time left would stay on the board.

@@ -1,5 +1,5 @@
 //! Collects what one job says about backups: the one that it made, and changes of earlier ones.
-use super::drills::DrillReader;
+use super::{drills::DrillReader, job_stores::JobStores};
 use crate::{JobCommand, JobView, JournalEntry, Record};
 use quorate_contract::{BackupChange, BackupReport, CommandRole, RingRecord};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
@@ -24,6 +24,8 @@ pub struct ChangedBackups {
     pub backups: Vec<u64>,
     /// Their ring; `None` for that of the reporting job.
     pub ring: Option<RingIdentity>,
+    /// The stores in which they have changed.
+    pub stores: JobStores,
     /// Their new state.
     pub to: BackupChange,
     /// The time as of which they have that state.
@@ -63,6 +65,7 @@ impl BackupReports {
             BackupReport::Changed { backups, ring, to } => self.changes.push(ChangedBackups {
                 backups: backups.clone(),
                 ring: ring.as_ref().map(recorded_identity),
+                stores: JobStores::of(&view.definition),
                 to: *to,
                 // Damage that another node or job has found during the check must prevail.
                 at: if *to == BackupChange::Intact { view.created_at } else { entry.at },

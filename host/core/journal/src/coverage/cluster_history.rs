@@ -2,6 +2,7 @@
 use super::{
     backup::{ChangedBackups, CompleteBackup},
     drills::{Drill, Drills},
+    job_stores::JobStores,
     keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
     known_backups::KnownBackups,
     repair_cycles::RepairCycles,
@@ -154,9 +155,9 @@ impl ClusterHistory {
         }
     }
 
-    /// Adds a backup that a job has completed.
-    pub fn add_backup(&mut self, backup: CompleteBackup) {
-        self.edit_backups(|backups| backups.add(backup));
+    /// Adds a backup that a job has completed in these stores.
+    pub fn add_backup(&mut self, backup: CompleteBackup, stores: &JobStores) {
+        self.edit_backups(|backups| backups.add(backup, stores));
     }
 
     /// Records that backups were purged or checked.
@@ -167,7 +168,7 @@ impl ClusterHistory {
     fn edit_backups(&mut self, edit: impl FnOnce(&mut KnownBackups)) {
         // An older quorate stores only the last backup.
         if let Some(last) = self.last_backup.take() {
-            self.backups.add(last);
+            self.backups.add(last, &JobStores::default());
         }
         edit(&mut self.backups);
         self.backups.prune();
@@ -185,11 +186,13 @@ impl ClusterHistory {
         self.backups.has_damaged()
     }
 
-    /// Returns the oldest drill whose damage still stands: its node has not passed since, and the
-    /// damaged backups are not all purged.
-    pub fn open_drill_damage(&self) -> Option<&Drill> {
-        let mut open = self.drills.open_findings();
-        open.find(|drill| drill.damaged_backups.iter().any(|at| self.backups.is_stored(*at)))
+    /// Returns a failed drill that no later one has made up for, unless its backups are purged or
+    /// only copies. Damage comes first, and then the oldest.
+    pub fn open_drill_failure(&self) -> Option<&Drill> {
+        self.drills.open_failures().find(|drill| {
+            let mut backups = drill.damaged_backups.iter().chain(&drill.backup);
+            backups.any(|at| self.backups.is_stored_in(*at, &drill.stores))
+        })
     }
 
     /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.

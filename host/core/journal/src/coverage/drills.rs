@@ -1,4 +1,5 @@
 //! The results of a cluster's restore drills.
+use super::job_stores::JobStores;
 use crate::{JobView, JournalEntry, Record};
 use quorate_contract::{BackupChange, BackupContext, BackupReport, CommandRole, DrillResult};
 use quorate_schedule::{JobEnd, JobId, NodePhase, Transition};
@@ -22,8 +23,13 @@ pub struct Drill {
     pub job: JobId,
     /// `false` if it has failed.
     pub has_passed: bool,
-    /// The name of the backup; `None` if the drill failed before it chose one.
+    /// The name of the backup; `None` if the drill ended before its restore.
     pub tag: Option<String>,
+    /// The time of that backup's job, if the drill has reported it.
+    pub backup: Option<u64>,
+    /// The stores that it has read.
+    #[serde(default)]
+    pub stores: JobStores,
     /// The address of the node whose part it restored.
     pub node: Option<String>,
     /// The backups that it has reported as damaged, by the times of their jobs.
@@ -35,6 +41,27 @@ impl Drill {
     /// Returns the time that the restore and its checks took.
     pub fn duration_ms(&self) -> u64 {
         self.ended_at.saturating_sub(self.began_at)
+    }
+
+    /// Returns `false` if it has ended before it tested anything.
+    pub fn has_started(&self) -> bool {
+        self.has_passed || self.tag.is_some() || self.has_found_damage()
+    }
+
+    /// Returns `true` if it has reported a backup as damaged.
+    pub fn has_found_damage(&self) -> bool {
+        !self.damaged_backups.is_empty()
+    }
+
+    /// Returns `true` if it has passed later, on neither an older backup nor a copy. After damage,
+    /// it must also be of the same node.
+    fn makes_up_for(&self, failed: &Self) -> bool {
+        let failed_backup = failed.backup.or(failed.damaged_backups.iter().max().copied());
+        self.has_passed
+            && self.ended_at > failed.ended_at
+            && (self.backup.is_none() || self.backup >= failed_backup)
+            && (self.stores.is_saved || self.stores.overlaps(&failed.stores))
+            && (!failed.has_found_damage() || failed.node.is_none() || self.node == failed.node)
     }
 }
 
@@ -48,6 +75,8 @@ pub struct Drills {
     pub last_passed: Option<Drill>,
     /// The newest drills that have passed or found damage, oldest first.
     pub recent: Vec<Drill>,
+    /// The newest drills that have started and failed without finding damage, oldest first.
+    pub other_failures: Vec<Drill>,
 }
 
 impl Drills {
@@ -59,18 +88,26 @@ impl Drills {
     pub fn add(&mut self, drill: &Drill) {
         self.last = self.last.take().max(Some(drill.clone()));
         self.last_passed = self.last_passed.take().max(drill.has_passed.then(|| drill.clone()));
-        if (drill.has_passed || !drill.damaged_backups.is_empty())
-            && let Err(position) = self.recent.binary_search(drill)
+        let is_recent = drill.has_passed || drill.has_found_damage();
+        let list = if is_recent { &mut self.recent } else { &mut self.other_failures };
+        if drill.has_started()
+            && let Err(position) = list.binary_search(drill)
         {
-            self.recent.insert(position, drill.clone());
-            if self.recent.len() > MAX_RECENT {
-                self.recent.remove(0);
+            list.insert(position, drill.clone());
+            if list.len() > MAX_RECENT {
+                // Open failures are kept longer, but may fill only half of the list.
+                let spare = list.iter().take(MAX_RECENT / 2).position(|old| {
+                    old.has_passed || list.iter().any(|later| later.makes_up_for(old))
+                });
+                list.remove(spare.unwrap_or(0));
             }
         }
     }
 
-    /// Returns the answer of `backups.context` with the facts about these drills.
-    pub fn added_to(self, context: BackupContext) -> BackupContext {
+    /// Returns the answer of `backups.context` with the facts about the drills of these stores.
+    pub fn added_to(mut self, context: BackupContext, stores: &JobStores) -> BackupContext {
+        self.recent.retain(|drill| drill.stores.overlaps(stores));
+        let passed = self.recent.iter().rfind(|drill| drill.has_passed).cloned();
         let result = |drill: Drill| DrillResult {
             at: drill.ended_at,
             tag: drill.tag,
@@ -78,21 +115,16 @@ impl Drills {
             damaged: drill.damaged_backups,
         };
         BackupContext {
-            last_drilled: self.last_passed.and_then(|drill| drill.node),
+            last_drilled: passed.or(self.last_passed).and_then(|drill| drill.node),
             drills: self.recent.into_iter().map(result).collect(),
             ..context
         }
     }
 
-    /// Returns the drills that have found damage on a node that has not passed since, oldest first.
-    pub(super) fn open_findings(&self) -> impl Iterator<Item = &Drill> {
-        self.recent.iter().filter(|found| {
-            let ends_it = |later: &Drill| {
-                later.has_passed
-                    && later.ended_at > found.ended_at
-                    && (found.node.is_none() || later.node == found.node)
-            };
-            !found.has_passed && !self.recent.iter().any(ends_it)
+    /// Returns the failed drills that no later one has made up for, those with damage first.
+    pub(super) fn open_failures(&self) -> impl Iterator<Item = &Drill> {
+        self.recent.iter().chain(&self.other_failures).filter(|drill| {
+            !drill.has_passed && !self.recent.iter().any(|later| later.makes_up_for(drill))
         })
     }
 
@@ -108,6 +140,7 @@ impl Drills {
 pub struct DrillReader {
     /// The time, the tag and the node of the last report.
     reported: Option<(u64, String, String)>,
+    backup: Option<u64>,
     damaged_backups: Vec<u64>,
     /// `None` if the job is no drill, or has no result yet.
     pub result: Option<Drill>,
@@ -117,8 +150,9 @@ impl DrillReader {
     /// Adds a record that `view` already has.
     pub(super) fn apply(&mut self, view: &JobView, entry: &JournalEntry) {
         if let Record::BackupReported { report, .. } = &entry.record {
-            if let BackupReport::Drill { tag, node } = &**report {
+            if let BackupReport::Drill { tag, node, backup } = &**report {
                 self.reported = Some((entry.at, printable(tag), printable(node)));
+                self.backup = *backup;
                 // A retry may take another backup or node.
                 self.damaged_backups.clear();
             }
@@ -148,8 +182,18 @@ impl DrillReader {
         let job = view.definition.job.clone();
         let ended_at = entry.at;
         let damaged_backups = if has_passed { Vec::new() } else { self.damaged_backups.clone() };
-        self.result =
-            Some(Drill { ended_at, began_at, job, has_passed, tag, node, damaged_backups });
+        let (backup, stores) = (self.backup, JobStores::of(&view.definition));
+        self.result = Some(Drill {
+            ended_at,
+            began_at,
+            job,
+            has_passed,
+            tag,
+            backup,
+            stores,
+            node,
+            damaged_backups,
+        });
     }
 }
 

@@ -1,5 +1,8 @@
 //! A cluster's recent backups, and what purges and checks have reported about them.
-use super::backup::{ChangedBackups, CompleteBackup};
+use super::{
+    backup::{ChangedBackups, CompleteBackup},
+    job_stores::JobStores,
+};
 use quorate_contract::BackupChange;
 use quorate_schedule::JobId;
 use serde::{Deserialize, Serialize};
@@ -7,6 +10,8 @@ use std::collections::BTreeMap;
 
 /// Older backups are forgotten, and so no longer count.
 const MAX_BACKUPS: usize = 256;
+/// The key for the reports of jobs that name no store. They always count.
+const UNNAMED_STORE: &str = "";
 
 /// The facts about one backup. Each only grows, so reports may come in any order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +20,17 @@ struct KnownBackup {
     /// `None` unless its job is known to have completed it.
     #[serde(skip_serializing_if = "Option::is_none")]
     job: Option<JobId>,
+    /// By the URL of the store.
+    stores: BTreeMap<String, StoredBackup>,
+}
+
+/// The facts about a backup in one store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+struct StoredBackup {
+    /// The backup was made in this store, or the cluster has moved to it. Other stores have copies.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_primary: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     damaged_at: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -23,10 +39,31 @@ struct KnownBackup {
     removed_at: Option<u64>,
 }
 
-impl KnownBackup {
-    /// Returns since when the backup cannot be restored; `None` if it can.
+impl StoredBackup {
     fn lost_at(&self) -> Option<u64> {
         self.damaged_at.filter(|at| Some(*at) >= self.intact_at).or(self.removed_at)
+    }
+}
+
+impl KnownBackup {
+    /// Returns `true` if the backup is known to belong to another store.
+    fn is_copy(&self, url: &str) -> bool {
+        url != UNNAMED_STORE
+            && self.stores.get(url).is_none_or(|stored| !stored.is_primary)
+            && self.stores.values().any(|stored| stored.is_primary)
+    }
+
+    fn originals(&self) -> impl Iterator<Item = &StoredBackup> {
+        self.stores.iter().filter(|(url, _)| !self.is_copy(url)).map(|(_, stored)| stored)
+    }
+
+    /// Returns since when the backup cannot be restored; `None` if it can.
+    fn lost_at(&self) -> Option<u64> {
+        self.originals().filter_map(StoredBackup::lost_at).min()
+    }
+
+    fn is_removed(&self) -> bool {
+        self.originals().any(|stored| stored.removed_at.is_some())
     }
 }
 
@@ -39,20 +76,29 @@ impl KnownBackups {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, backup: CompleteBackup) {
+    pub(super) fn add(&mut self, backup: CompleteBackup, stores: &JobStores) {
         let known = self.0.entry(backup.began_at).or_default();
         known.job = known.job.take().max(Some(backup.job));
+        for url in &stores.urls {
+            known.stores.entry(url.clone()).or_default().is_primary = true;
+        }
     }
 
     pub(super) fn change(&mut self, changed: &ChangedBackups) {
-        for began_at in &changed.backups {
-            let known = self.0.entry(*began_at).or_default();
-            let time = match changed.to {
-                BackupChange::Damaged => &mut known.damaged_at,
-                BackupChange::Intact => &mut known.intact_at,
-                BackupChange::Removed => &mut known.removed_at,
-            };
-            *time = (*time).max(Some(changed.at));
+        let JobStores { urls, is_saved } = &changed.stores;
+        let unnamed = urls.is_empty().then_some(UNNAMED_STORE);
+        for url in urls.iter().map(String::as_str).chain(unnamed) {
+            for began_at in &changed.backups {
+                let known = self.0.entry(*began_at).or_default();
+                let stored = known.stores.entry(url.to_owned()).or_default();
+                stored.is_primary |= *is_saved;
+                let time = match changed.to {
+                    BackupChange::Damaged => &mut stored.damaged_at,
+                    BackupChange::Intact => &mut stored.intact_at,
+                    BackupChange::Removed => &mut stored.removed_at,
+                };
+                *time = (*time).max(Some(changed.at));
+            }
         }
     }
 
@@ -70,15 +116,18 @@ impl KnownBackups {
             .find_map(|(at, known)| Some(CompleteBackup { began_at: *at, job: known.job.clone()? }))
     }
 
-    /// Returns `true` if the backup is known, and was not removed.
-    pub(super) fn is_stored(&self, began_at: u64) -> bool {
-        self.0.get(&began_at).is_some_and(|known| known.removed_at.is_none())
+    /// Returns `true` if the backup is known, was not removed, and is no copy in these stores.
+    pub(super) fn is_stored_in(&self, began_at: u64, stores: &JobStores) -> bool {
+        let Some(known) = self.0.get(&began_at) else { return false };
+        let JobStores { urls, is_saved } = stores;
+        !known.is_removed()
+            && (*is_saved || urls.is_empty() || urls.iter().any(|url| !known.is_copy(url)))
     }
 
     /// Returns `true` if a complete backup is damaged, and was not removed.
     pub(super) fn has_damaged(&self) -> bool {
         let mut complete = self.0.values().filter(|known| known.job.is_some());
-        complete.any(|known| known.removed_at.is_none() && known.lost_at().is_some())
+        complete.any(|known| !known.is_removed() && known.lost_at().is_some())
     }
 
     /// Returns when a complete backup was last removed or found damaged.

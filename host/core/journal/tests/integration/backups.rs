@@ -2,7 +2,7 @@
 use quorate_contract::{BackupChange, BackupContext, RingRecord};
 use quorate_fixtures::ClusterFixture;
 use quorate_journal::coverage::{
-    ChangedBackups, ClusterHistory, CompleteBackup, Drill, group_rings, ring_record,
+    ChangedBackups, ClusterHistory, CompleteBackup, Drill, JobStores, group_rings, ring_record,
 };
 use quorate_ring::{HostId, Topology};
 use quorate_schedule::JobId;
@@ -51,17 +51,89 @@ fn counter_host_ids_need_a_token_of_their_node() {
     assert_eq!(group_rings(&own, None, &records), [0, 2, 3]);
 }
 
+fn stores(value: &str) -> JobStores {
+    JobStores::parse(value, value == "s3://saved")
+}
+
+fn changed(backups: &[u64], store: &str, to: BackupChange, at: u64) -> ChangedBackups {
+    ChangedBackups { backups: backups.into(), ring: None, stores: stores(store), to, at }
+}
+
+fn backup(began_at: u64) -> CompleteBackup {
+    CompleteBackup { began_at, job: JobId("job".into()) }
+}
+
+fn pass(ended_at: u64, backup: u64, store: &str) -> Drill {
+    Drill {
+        ended_at,
+        began_at: 0,
+        job: JobId("job".into()),
+        has_passed: true,
+        tag: Some(format!("tag-{backup}")),
+        backup: Some(backup),
+        stores: stores(store),
+        node: Some("a".into()),
+        damaged_backups: Vec::new(),
+    }
+}
+
+#[test]
+fn copy_of_a_store_neither_harms_nor_heals_a_backup() {
+    let mut history = ClusterHistory::default();
+    history.change_backups(&changed(&[7], "s3://copy", BackupChange::Damaged, 9));
+    history.add_backup(backup(7), &stores("dc1=s3://a,dc2=s3://b"));
+    for (at, store, to, counts) in [
+        (10, "s3://copy", BackupChange::Removed, true),
+        (11, "s3:b/", BackupChange::Damaged, false),
+        (12, "s3://copy", BackupChange::Intact, false),
+        (13, "s3://a", BackupChange::Intact, false),
+        (14, "old=s3://b/, dc1=s3://a", BackupChange::Intact, true),
+        (15, "s3://saved", BackupChange::Damaged, false),
+    ] {
+        history.change_backups(&changed(&[7], store, to, at));
+        assert_eq!(history.last_backup.is_some(), counts, "{at}");
+        assert_eq!(history.has_damaged_backup(), !counts, "{at}");
+    }
+}
+
+#[test]
+fn damage_of_a_drill_stays_in_its_store() {
+    let mut history = ClusterHistory::default();
+    history.add_backup(backup(7), &stores("s3://a"));
+    let failed = Drill { has_passed: false, damaged_backups: vec![7], ..pass(10, 7, "s3://copy") };
+    history.drills.add(&failed);
+    assert_eq!(history.open_drill_failure(), None);
+    for (store, count) in [("s3://a", 0), ("s3://copy", 1)] {
+        let context = history.drills.clone().added_to(BackupContext::default(), &stores(store));
+        assert_eq!(context.drills.len(), count, "{store}");
+    }
+}
+
+#[test]
+fn pass_on_an_older_backup_or_a_copy_ends_no_failure() {
+    for damaged_backups in [vec![7], vec![]] {
+        let mut history = ClusterHistory::default();
+        history.add_backup(backup(7), &stores("s3://a"));
+        history.drills.add(&Drill { has_passed: false, damaged_backups, ..pass(10, 7, "s3://a") });
+        (11..50).for_each(|at| history.drills.add(&pass(at, 6, "s3://a")));
+        for (drill, stands) in [
+            (pass(51, 6, "s3://a"), true),
+            (pass(52, 7, "s3://copy"), true),
+            (pass(53, 7, "s3://a"), false),
+        ] {
+            history.drills.add(&drill);
+            assert_eq!(history.open_drill_failure().is_some(), stands, "{drill:?}");
+        }
+    }
+}
+
 #[test]
 fn damage_of_a_drill_outlasts_checks_and_other_failures() {
     let mut history = ClusterHistory::default();
     let mut add = |ended_at: u64, has_passed, damaged_backups| {
-        let (job, tag) = (JobId("job".into()), Some(format!("tag-{ended_at}")));
-        let drill =
-            Drill { ended_at, began_at: 0, job, has_passed, tag, node: None, damaged_backups };
-        history.drills.add(&drill);
-        let to = BackupChange::Intact;
-        history.change_backups(&ChangedBackups { backups: vec![7], ring: None, to, at: 99 });
-        let context = history.drills.clone().added_to(BackupContext::default());
+        history.drills.add(&Drill { has_passed, damaged_backups, ..pass(ended_at, 7, "") });
+        history.change_backups(&changed(&[7], "", BackupChange::Intact, 99));
+        let context = history.drills.clone().added_to(BackupContext::default(), &stores(""));
         Vec::from_iter(context.drills.into_iter().map(|drill| (drill.at, drill.damaged.len())))
     };
     assert_eq!(add(20, false, vec![6, 7]), [(20, 2)]);
@@ -77,14 +149,13 @@ fn damage_of_a_drill_outlasts_checks_and_other_failures() {
 
 #[test]
 fn last_backup_is_the_newest_that_can_be_restored() {
-    let backup = |began_at| CompleteBackup { began_at, job: JobId("job".into()) };
     let mut history = ClusterHistory::default();
     // As a released version has stored it.
     history.last_backup = Some(backup(1));
     let mut change = |backups: &[u64], to, at| {
-        history.change_backups(&ChangedBackups { backups: backups.into(), ring: None, to, at });
+        history.change_backups(&changed(backups, "s3://a", to, at));
         // A backup's job may be added late, and more than once.
-        [2, 3].into_iter().for_each(|began_at| history.add_backup(backup(began_at)));
+        [2, 3].into_iter().for_each(|time| history.add_backup(backup(time), &stores("s3://a")));
         (history.last_backup.as_ref().map(|last| last.began_at), history.all_backups_lost_at())
     };
     assert_eq!(change(&[2, 3], BackupChange::Damaged, 10), (Some(1), None));

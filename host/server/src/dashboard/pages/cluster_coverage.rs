@@ -108,6 +108,9 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
 fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
     let last = &coverage.status.drills.last;
     let badge = match last {
+        Some(drill) if !drill.has_started() && coverage.status.drill_failure.is_none() => {
+            Badge(Tone::Bad, "not started")
+        }
         _ if coverage.status.drill_failed_at().is_some() => Badge(Tone::Bad, "failed"),
         _ if coverage.is_drill_overdue() => Badge(Tone::Bad, "overdue"),
         Some(_) => Badge(Tone::Ok, "passed"),
@@ -123,7 +126,7 @@ fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
                 },
                 None => "No drill has tested a restore yet. ",
             }
-            @if let Some(text) = coverage.status.drill_damage_text() { (text) ". " }
+            @if let Some(text) = coverage.status.drill_failure_text() { "Warning: " (text) ". " }
             @if let Some(at) = coverage.drill_deadline.filter(|at| *at > now) {
                 "A drill is overdue " (relative(at, now)) "."
             }
@@ -157,7 +160,7 @@ fn repairs(coverage: &CoverageSnapshot, now: u64) -> Markup {
     let head = ["State", "Table", "Last repair", "Last full", "gc_grace", "Deadline", "Note"];
     let rows = html! { @for status in all.iter().take(MAX_ROWS) { (row(status, now)) } };
     let body = html! {
-        @if let Some(warning) = status.pace_warning() {
+        @for warning in status.pace_warning().into_iter().chain(status.schedule_warning.clone()) {
             .body { (notice(Tone::Warn, sentence(&warning))) }
         }
         @if status.problem.is_some() || note.is_some() {

@@ -22,8 +22,14 @@ fn drill_leaves_nothing_and_reports_only_damage() {
     site.sh(SPARE_HOST);
     let drill = || site.backups("drill", json!({"on-host": "192.0.2.9"}));
     let before = site.sh(ALL_FILES);
+    site.sh("rm lib/jamm-1.jar");
+    assert!(drill().unwrap_err().message.contains("has no jamm"));
+    assert!(!site.read("reports").unwrap().contains(r#""event":"drill""#));
+
+    site.sh("touch lib/jamm-1.jar");
     site.sh("mkdir d1/.quorate-drill; echo old >d1/.quorate-drill/killed");
     assert!(drill().unwrap().contains("in backup-1"));
+    assert!(site.read("reports").unwrap().contains(&format!(r#""backup":{}"#, BEGIN_OF_2026 + 1)));
     let seen = site.read("seen").unwrap();
     assert!(seen.lines().count() == 3 && !seen.contains("peers"), "{seen}");
     assert_eq!(site.sh(ALL_FILES), before);
@@ -52,6 +58,18 @@ fn drill_refuses_a_host_that_is_not_spare() {
         printf '%s\0' java -cp "$PWD" $package.CassandraDaemon >1/cmdline"#);
     let failure = site.backups("drill", json!({"on-host": "192.0.2.9"})).unwrap_err();
     assert!(failure.message.starts_with("Cassandra runs on this host"), "{failure}");
+}
+
+#[test]
+fn only_a_plain_account_is_told_to_use_sudo() {
+    let calls = r#"id() { echo "$ID"; }; fail() { echo "$1"; exit; }; fail_access write"#;
+    let script = [include_str!("../../src/drill.sh"), calls].concat();
+    for (id, advice) in [("0", "check its permissions"), ("1000", "use --sudo")] {
+        let mut shell = std::process::Command::new("sh");
+        shell.arg("-c").arg(&script).env("ID", id).env_remove("SUDO_USER");
+        let text = String::from_utf8(shell.output().unwrap().stdout).unwrap();
+        assert!(text.contains(advice), "{text}");
+    }
 }
 
 /// Returns a site whose index has `backup-1` to `backup-4`.
