@@ -70,7 +70,7 @@ async fn empty_hosts_get_tokens_and_rows_of_their_racks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs rclone"]
-async fn lost_roles_cause_a_restart_and_a_next_step() {
+async fn lost_roles_need_consent_and_cause_a_restart() {
     let bare = TestEnv::bare_spec(V5_0_4, 1);
     let data_centers = SimSpec::uniform(1, 1, 1).data_centers;
     let spec = SimSpec { data_centers, spares: 0, cluster_name: "old".into(), ..bare.clone() };
@@ -94,7 +94,11 @@ async fn lost_roles_cause_a_restart_and_a_next_step() {
         hosts.display(),
         new.access_flags()
     );
-    new.expect_cli(&line, 0, "superuser cassandra with the password cassandra").await;
+    let job = new.expect_cli(&line, 1, "accept-default-login=true").await.job_id();
+    assert_eq!(new.launch_counts(), [0, 0, 0]);
+    new.expect_cli(&format!("set {job} accept-default-login=true"), 0, "").await;
+    let retry = format!("continue {job} --retry-failed");
+    new.expect_cli(&retry, 0, "superuser cassandra with the password cassandra").await;
     assert_eq!(new.launch_counts(), [0, 0, 2]);
     assert!(new.sim.serves_clients(0));
     assert!(!new.conf_text(0, "cassandra-env.sh").contains("superuser_setup_delay"));

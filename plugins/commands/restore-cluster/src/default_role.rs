@@ -5,7 +5,7 @@
 use quorate_bootstrap::{BootstrapHost, ENV_FILE, Installation, edit_file};
 use quorate_confedit::env;
 use quorate_lifecycle::{Line, Release};
-use quorate_sdk::{Args, Failure, Node, NodeFacts};
+use quorate_sdk::{Args, Failure, Node, NodeFacts, Remedy};
 use quorate_service::Service;
 
 /// Puts the search for roles off by 23 days. No option switches it off.
@@ -25,6 +25,23 @@ pub(crate) fn start_without(
     let started = start();
     let removed = edit_file(node, &path, &|text| Ok(env::unmark(text, &mark)));
     started.and(removed)
+}
+
+/// Refuses to restore with lost roles, until the operator is ready for the default login.
+///
+/// Cassandra creates that login if no role is left. It also returns if only the SSTable that
+/// changed its password is lost. The job cannot try it while the nodes are closed to clients.
+pub(crate) fn require_acceptance(args: &Args, job: &str) -> Result<(), Failure> {
+    if args.flag("no-auth")? || args.flag("accept-default-login")? {
+        return Ok(());
+    }
+    let why = format!(
+        "roles may be lost, so anyone might log in as the superuser cassandra with the password \
+         cassandra. No node was started. Choose another backup, or block the hosts' CQL port for \
+         all machines but yours and quorate's, run `quorate set {job} accept-default-login=true` \
+         and retry. After the job, change that password, and then unblock the port"
+    );
+    Err(Failure::new("refused", why).with_remedy(Remedy::Retry))
 }
 
 /// Before 4.1, a node refuses to list or change roles until it has made the search.
@@ -51,7 +68,15 @@ pub(crate) fn stop(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::facts;
+    use quorate_sdk::testing::{args, facts};
+
+    #[test]
+    fn default_login_needs_its_own_flag() {
+        let with = |flag: &str| require_acceptance(&args([(flag, true.into())]), "j1");
+        let message = with("accept-incomplete").unwrap_err().message;
+        assert!(message.contains("`quorate set j1 accept-default-login=true`"), "{message}");
+        assert_eq!(["accept-default-login", "no-auth"].map(with), [Ok(()), Ok(())]);
+    }
 
     #[test]
     #[cfg(target_os = "linux")]

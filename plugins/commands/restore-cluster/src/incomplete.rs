@@ -1,5 +1,5 @@
 //! Finds each host's source, also if the backup lacks its node, and judges what is left.
-use crate::{lost_tokens, pairing::part_of};
+use crate::{default_role, lost_tokens, pairing::part_of};
 use quorate_backup_store::{
     Acceptance, Backup, Damage, Loss, NodeSource, Part, Store, keyspace_of,
 };
@@ -133,7 +133,11 @@ pub(crate) fn assess(
         count => format!("{} ({count} nodes are affected)", first.describe(address)),
     };
     acceptance.require(node, &what)?;
-    node.set_value(&losses.iter().any(Loss::is_of_roles))?;
+    let may_lack_roles = losses.iter().any(Loss::is_of_roles);
+    if may_lack_roles {
+        default_role::require_acceptance(&node.tuned()?, &node.context().job)?;
+    }
+    node.set_value(&may_lack_roles)?;
     Ok(Outcome::done(match losses.is_empty() {
         true => "each range has a whole copy",
         false => "goes on with the accepted loss",

@@ -49,6 +49,13 @@ pub fn run<H: BootstrapHost + Cql + Machines + Backups + Results + SegmentHost>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
+    dispatch(node, args).map_err(quorate_backup_store::with_argument_remedy)
+}
+
+fn dispatch<H: BootstrapHost + Cql + Machines + Backups + Results + SegmentHost>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
     let context = node.context();
     if context.stage == machines::CREATE {
         return machines::create(node);

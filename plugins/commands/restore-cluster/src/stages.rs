@@ -30,6 +30,9 @@ pub fn manifest() -> Manifest {
     arguments.extend(StoreOptions::arguments("off"));
     arguments.push(StoreOptions::key_argument());
     arguments.extend(Acceptance::arguments());
+    let default_login = "With lost roles: open although the default password may work";
+    arguments
+        .push(Argument { tunable: true, ..argument("accept-default-login", Flag, default_login) });
     let [_, set] = new_dc::arguments();
     arguments.extend([
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")

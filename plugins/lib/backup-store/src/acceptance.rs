@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 
 const RISK: &str = "writes that only the lost copy had are gone, and rows that only it had \
                     deleted come back";
-const LOST_ROLES: &str = "create the lost roles again. If no role was left, Cassandra creates the \
-                          superuser cassandra with the password cassandra: change that now";
+const LOST_ROLES: &str = "create the lost roles again. Try to log in as the superuser cassandra \
+                          with the password cassandra. If that works, change the password now";
 
 /// The present values of `--accept-incomplete` and `--accept-loss`.
 #[derive(Clone, Debug)]

@@ -30,7 +30,7 @@ const WITHOUT_APPROVAL: &str = "\
     canary cassandra-version check-space clients-are-local cluster-name command \
     compaction-parameters-json conf-dir config-script confirm days delete-machines disk-margin \
     download dry-run except exclude-table fail-when-busy fetch-script file finish from \
-    encrypt-key-from \
+    accept-default-login encrypt-key-from \
     from-cluster full heap hung-after ignore-clients ignore-mounts ignore-startup-check in-dc \
     include-all include-twcs incremental install install-script intensity interpreter into \
     jmxterm-jar-location job-threads jobs json jvm keep-config keep-days keep-incomplete-days \
