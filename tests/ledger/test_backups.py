@@ -180,7 +180,7 @@ def test_roll_back_tells_read_repairs_from_writes(bed, store):
     tag = store.back_up("--table", "uneven").tag
     words = ["restore", "--roll-back", "--tag", tag, "--table", "uneven", *THROUGH_LOAD, *QUICK_REPAIR]
     for write, code, saying in (
-        ("UPDATE uneven.plain SET v = 2 WHERE p = 1 IF v = 1", HAS_FINDINGS, "writes or read repairs arrived"),
+        ("UPDATE uneven.plain SET v = 2 WHERE p = 1 IF v = 1", HAS_FINDINGS, "write is lost, or hides"),
         ("UPDATE uneven.counts SET v = v + 1 WHERE p = 1", HAS_FINDINGS, "counters were written"),
         (None, 0, f"rolled back to {tag}"),
     ):

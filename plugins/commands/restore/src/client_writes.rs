@@ -45,21 +45,42 @@ pub(crate) fn describe(growths: &[NodeWrites]) -> Option<&'static str> {
             _ => has_client_writes([writes, read_repairs]),
         }
     });
-    if counters {
-        return Some(
+    let is_certain = growths.iter().any(|node| node.1.is_some_and(|[all, _]| all != [0; 2]));
+    (any || counters).then_some(match (counters, is_certain) {
+        (true, true) => {
             "counters were written during the roll-back, and may have lost their restored value. \
-             No repair corrects that",
-        );
-    }
-    any.then_some(
-        "writes or read repairs arrived during the roll-back. Each write is lost, or hides the \
-         restored row",
-    )
+             No repair corrects that"
+        }
+        (false, true) => {
+            "writes arrived during the roll-back. Each write is lost, or hides the restored row"
+        }
+        (true, false) => {
+            "counters were written or repaired by reads during the roll-back, and quorate cannot \
+             tell which. If all clients only read, ignore this. Otherwise counters may have lost \
+             their restored value, and no repair corrects that"
+        }
+        (false, false) => {
+            "writes or read repairs arrived during the roll-back, and quorate cannot tell which. \
+             If all clients only read, ignore this. Otherwise each write is lost, or hides the \
+             restored row"
+        }
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::describe;
+
+    #[test]
+    fn only_a_counted_client_is_said_to_have_written() {
+        for counters in [[0, 0], [1, 0]] {
+            let counts = [[1, 0], counters];
+            let has_doubt = [None, Some([[0; 2]; 2]), Some(counts)].map(|of_clients| {
+                describe(&[(counts, of_clients)]).unwrap().contains("If all clients only read")
+            });
+            assert_eq!(has_doubt, [true, true, false]);
+        }
+    }
 
     #[test]
     fn writes_counters_and_read_repairs_are_told_apart() {

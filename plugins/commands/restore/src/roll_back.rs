@@ -263,7 +263,7 @@ impl<H: RestoreHost> RollBack<'_, H> {
 
 /// Adds a finding, because the job must still go on to the repair.
 fn report_problem(node: &Node<impl RestoreHost>, problem: &str) -> Result<(), Failure> {
-    let advice = "Stop all clients and repairs of the tables, and roll back again";
+    let advice = "To be safe, stop all clients and repairs of the tables, and roll back again";
     node.add_finding(format!("{problem}. {advice}"))?;
     node.note(ResultNote::partial("the tables may differ from the restored state"));
     Ok(())
