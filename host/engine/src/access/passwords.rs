@@ -89,8 +89,11 @@ pub(crate) fn read_password_file(flag: &str, path: &Path) -> Result<Secret, Engi
         }
     })?;
     let line = text.trim_start_matches('\u{feff}').lines().next().unwrap_or_default();
-    if line.is_empty() || text.len() as u64 > MAX_FILE_BYTES {
-        return Err(wrong("expected a password on the first line, and at most 4 kB".into()));
+    if text.len() as u64 > MAX_FILE_BYTES {
+        return Err(wrong("it is larger than 4 kB".into()));
+    }
+    if line.is_empty() {
+        return Err(wrong("its first line is empty, and only that line is read".into()));
     }
     Ok(Secret::new(line.as_bytes()))
 }
@@ -114,8 +117,10 @@ mod tests {
         assert_eq!(read_written("x\r\n", 0o400).unwrap().expose(), b"x");
         let error = read_written("open sesame", 0o644).unwrap_err();
         assert!(error.message.contains("644") && error.hints[0].contains("chmod 600"), "{error}");
-        for text in ["", "\n", &"x".repeat(5000)] {
-            assert!(!read_written(text, 0o600).unwrap_err().to_string().contains("xxx"));
+        let (empty, long) = ("first line is empty", "x".repeat(5000));
+        for (text, why) in [("", empty), ("\r\nxxxxxx", empty), (long.as_str(), "larger than")] {
+            let error = read_written(text, 0o600).unwrap_err().to_string();
+            assert!(error.contains(why) && !error.contains("xxxxxx"), "{error}");
         }
     }
 }

@@ -17,6 +17,8 @@ pub(super) fn normalize(value: &Secret) -> Result<Secret, String> {
     // This also refuses a comment or a PEM header on the first line, which is no secret.
     if !key.iter().all(u8::is_ascii_graphic) || key.starts_with(b"#") {
         Err("the key must be the first line, in ASCII, without spaces or a leading #".into())
+    } else if key.is_empty() {
+        Err("the key must be the first line, but that line is blank".into())
     } else if !(MIN_LENGTH..=MAX_LENGTH).contains(&key.len()) {
         Err(format!("the key must have {MIN_LENGTH} to {MAX_LENGTH} characters"))
     } else if matches!(key, [b'"', .., b'"'] | [b'\'', .., b'\'']) {
@@ -47,6 +49,7 @@ mod tests {
         for (form, why) in [
             (&KEY[1..], "32 to 1024"),
             ("-----BEGIN OPENSSH PRIVATE KEY-----", "without spaces"),
+            (" \t", "blank"),
             ("KEY\nKEY", "first line"),
             ("KEY\u{a0}", "ASCII"),
             ("\"KEY\"", "quotes"),
