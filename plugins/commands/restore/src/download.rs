@@ -117,21 +117,23 @@ fn download_manifest<H: RestoreHost>(
     if backup.finish.is_none() {
         node.warn(&format!("the backup {tag} is incomplete: some nodes have no part"));
     }
-    let result = restore.step("download_manifest").env("PART", &name).check();
-    let result = result.and_then(|_| restore.manifest()).map(drop);
-    if result.is_ok() && !backup.is_damaged {
+    let own = store.part_named(&backup, &name);
+    let mut call = restore.step("download_manifest").env("PART", &name);
+    if let Ok(Some(part)) = &own {
+        // With the digest, the step notices a changed manifest, and takes the copy of a pin.
+        call = call.env("MANIFEST_SHA256", &part.manifest_sha256);
+    }
+    let result = call.check().and_then(|_| restore.manifest()).map(drop);
+    if let (Err(failure), Ok(())) = (&own, &result) {
+        // The node needs only its own part, and the download still checks each file.
+        node.warn(&format!("the manifest's checksum is not checked: {}", failure.message));
         return Ok(());
     }
-    let own = store.part_named(&backup, &name)?;
+    let own = own?;
     let own = own.as_ref();
     if let Some(part) = own {
-        if manifest_unless_lost(store, tag, part)?.is_some() {
-            if result.is_err() {
-                // With the digest, the step takes a bad manifest from a pin.
-                let call = restore.step("download_manifest").env("PART", &name);
-                call.env("MANIFEST_SHA256", &part.manifest_sha256).check()?;
-            }
-            return accept_known_damage(restore, (store, &backup), part);
+        if result.is_ok() || manifest_unless_lost(store, tag, part)?.is_some() {
+            return result.and_then(|()| accept_known_damage(restore, (store, &backup), part));
         }
         store.report_damage(&[]);
     } else if !result

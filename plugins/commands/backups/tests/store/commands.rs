@@ -73,6 +73,19 @@ fn damaged_record_fails_verification() {
 
 #[test]
 #[ignore = "needs rclone"]
+fn restore_checks_the_manifest_unless_its_digest_is_lost() {
+    let restore_after = |path: &str| {
+        let site = crate::released::released_site();
+        site.sh(&format!("echo >>$(ls store/test/{path})"));
+        site.restored_rows("backup-golden")
+    };
+    let failure = restore_after("lists/*/*.json").unwrap_err();
+    assert!(failure.message.contains("missing or damaged"), "{failure}");
+    assert_eq!(restore_after("backups/*/nodes.json").unwrap(), "one\ntwo");
+}
+
+#[test]
+#[ignore = "needs rclone"]
 fn purge_without_an_index_deletes_nothing() {
     let site = Site::new();
     site.backup("1", json!({})).unwrap();
