@@ -25,6 +25,9 @@ pub enum CommandRole {
     /// It tests a restore on its new hosts, which are its only targets and never join the ring. Its
     /// schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
     Drill,
+    /// It repairs tables, so a server warns if its schedules are too far apart for their
+    /// `gc_grace_seconds`.
+    Repair,
 }
 
 /// The meaning of an argument to the host.
@@ -50,6 +53,8 @@ pub enum ArgumentRole {
     Keyspaces,
     /// With it, the command leaves out some data, so a backup is not complete.
     NarrowsScope,
+    /// Its values are tables that a repair leaves out, each as `TABLE` or `KEYSPACE.TABLE`.
+    ExcludedTables,
     /// With it, the command changes nothing. Needs the grant `skip-confirmation`.
     OnlyReads,
     /// A cluster cannot save a value for it.
@@ -101,4 +106,7 @@ pub enum ArgumentRole {
     /// The secret key of the store. With the cluster's saved `store`, it gets the saved
     /// `encrypt-key-from`. Needs the permission `remote-secrets`.
     StoreKey,
+    /// A text that names a new place for the command's result. With it, the command's role
+    /// `irreversible` does not apply, and the stages alone decide the job's effect.
+    MakesCopy,
 }

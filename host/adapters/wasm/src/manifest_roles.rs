@@ -20,7 +20,7 @@ const READ_BY_HOST: [ArgumentRole; 9] =
 
 /// Lists the roles that decide consent and a job's scope once, when the job is created.
 fn fixed_roles() -> impl Iterator<Item = ArgumentRole> {
-    OF_FLAGS.into_iter().chain([OnlyReads, NarrowsScope, Keyspaces])
+    OF_FLAGS.into_iter().chain([OnlyReads, NarrowsScope, Keyspaces, MakesCopy])
 }
 
 /// Checks the roles that names imply. Released plugins may have a tunable single value of any name.

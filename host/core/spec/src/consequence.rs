@@ -40,9 +40,11 @@ impl Consequence {
         let has = |role| roles.has_with(role, is_given);
         let is_irreversible = |stage: &StagePolicy| cannot_be_undone(&stage.planned);
         let stops_nodes = |stage: &StagePolicy| stage.impact == Impact::Down;
+        let makes_copy = roles.arguments(ArgumentRole::MakesCopy).any(|name| value(name).is_some());
+        let is_declared_irreversible = has(CommandRole::Irreversible) && !makes_copy;
         if has(CommandRole::OnlyReads) || roles.arguments(ArgumentRole::OnlyReads).any(is_on) {
             Self::Reads
-        } else if has(CommandRole::Irreversible) || policy.stages.iter().any(is_irreversible) {
+        } else if is_declared_irreversible || policy.stages.iter().any(is_irreversible) {
             Self::Irreversible
         } else if policy.impact == Impact::Down || policy.stages.iter().any(stops_nodes) {
             Self::StopsNodes

@@ -49,7 +49,8 @@ pub fn manifest() -> Manifest {
             name("snapshot", "TAG", "Load this snapshot on the nodes instead"),
         ),
         roll_back,
-        name("as", "KS.NAME", "Restore one table under this new name"),
+        name("as", "KS.NAME", "Restore one table under this new name")
+            .with_role(ArgumentRole::MakesCopy),
         argument("quiet-time", Duration, "A roll-back's time without writes (default: 5s)"),
         of_store(store),
         of_store(StoreOptions::key_argument()),

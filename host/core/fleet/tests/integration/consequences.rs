@@ -36,6 +36,10 @@ fn heaviest_stage_decides_the_class() {
         let found = Consequence::of(&CommandRoles::default(), |_| None, &policy);
         assert_eq!(found, expected, "{impact} {planned}");
         assert_eq!(found.needs_consent(), expected != AddsLoad);
+        // A copy lifts only the command's role, and nothing that a stage declares.
+        let copy = |name: &str| (name == "as").then(|| "shop.copy".to_owned());
+        let roles = CommandRoles::of(&bundled("restore"));
+        assert_eq!(Consequence::of(&roles, copy, &policy), expected);
     }
 }
 
@@ -46,6 +50,7 @@ fn bundled_commands_declare_their_class() {
     }
     for (name, arguments, expected) in [
         ("repair", json!({}), AddsLoad),
+        ("restore", json!({"as": "shop.copy"}), AddsLoad),
         ("restart", json!({}), StopsNodes),
         ("configure", json!({"dry-run": "true"}), Reads),
         ("backups", json!({"action": "list"}), Reads),
