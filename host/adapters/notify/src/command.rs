@@ -200,7 +200,7 @@ impl Drop for ProcessGroup {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::{fs, time::Instant};
+    use std::fs;
 
     async fn deliver(line: &str, timeout: Duration) -> Result<(), String> {
         let variables = vec![("QUORATE_TEXT".to_owned(), "it's \"$HOME\" ü".to_owned())];
@@ -264,9 +264,10 @@ mod tests {
         let much = "head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2";
         assert_eq!(deliver(much, TIMEOUT).await, Ok(()));
         // It reads nothing of its input, and leaves something running that holds its outputs.
-        let started = Instant::now();
-        assert_eq!(deliver("sleep 20 & exit 0", TIMEOUT).await, Ok(()));
-        assert!(started.elapsed() < Duration::from_secs(10));
+        // That ends only when the directory is removed, after the delivery.
+        let dir = tempfile::tempdir().unwrap();
+        let line = format!("while [ -d '{}' ]; do sleep 1; done & exit 0", dir.path().display());
+        assert_eq!(deliver(&line, TIMEOUT).await, Ok(()));
     }
 
     /// Waits until the process whose id is in `file` is gone.

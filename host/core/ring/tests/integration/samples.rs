@@ -5,6 +5,7 @@ use quorate_ring::{
     Topology,
     parse::{self, ParseError},
 };
+use rustix::time::{ClockId, clock_gettime};
 use std::{collections::BTreeSet, fs, path::PathBuf};
 
 /// Every folder of samples: a version and a state of its cluster.
@@ -445,25 +446,32 @@ fn no_parser_panics_on_corrupted_text() {
     }
 }
 
-#[test]
-fn rejects_large_garbage_quickly() {
+/// Returns the processor time of this thread, which stands still while other programs run.
+fn processor_ms() -> i64 {
+    let time = clock_gettime(ClockId::ThreadCPUTime);
+    time.tv_sec * 1000 + time.tv_nsec / 1_000_000
+}
+
+/// Returns the processor time that the parsers need to reject each kind of garbage.
+fn garbage_costs(size: usize) -> Vec<i64> {
     let row =
         "UN  127.0.0.2  283.93 KiB  4       ?     209c9362-ad56-41c1-b68c-314642ba141f  rack2\n";
     let head = "Datacenter: dc1\n===============\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving\n--  Address    Load        Tokens  Owns  Host ID                               Rack\n";
-    let started = std::time::Instant::now();
+    let mut costs = Vec::new();
     for text in [
-        "x".repeat(20_000_000),
-        "\n".repeat(2_000_000),
-        "\t\n".repeat(1_000_000),
-        format!("{head}{}", row.repeat(20_000)),
-        format!("{head}UN  {}\n", "9".repeat(1_000_000)),
-        format!("Schema Version:{}", "(".repeat(20_000_000)),
+        "x".repeat(100 * size),
+        "\n".repeat(10 * size),
+        "\t\n".repeat(5 * size),
+        format!("{head}{}", row.repeat(size)),
+        format!("{head}UN  {}\n", "9".repeat(50 * size)),
+        format!("Schema Version:{}", "(".repeat(100 * size)),
         format!(
             "Schema Version:4631f8b1-ca56-39c7-8dd5-52ba2e8b8a76\nTokenRange: \n\tTokenRange(start_token:1, end_token:1, endpoints:[{}], rpc_endpoints:[], endpoint_details:[{}])\n",
-            "::1, ".repeat(40_000),
-            "EndpointDetails(host:".repeat(20_000),
+            "::1, ".repeat(2 * size),
+            "EndpointDetails(host:".repeat(size),
         ),
     ] {
+        let before = processor_ms();
         assert!(parse::status(&text).is_err());
         assert!(parse::describecluster(&text).is_err());
         assert!(ranges("k", &text).is_err());
@@ -473,7 +481,15 @@ fn rejects_large_garbage_quickly() {
         assert!(parse::netstats(&text).is_err());
         assert!(parse::statusbinary(&text).is_err());
         assert!(parse::version(&text).is_err());
+        costs.push(processor_ms() - before);
     }
-    // Seconds where time grew with the square of the length; far less than one here.
-    assert!(started.elapsed().as_secs() < 30, "{:?}", started.elapsed());
+    costs
+}
+
+#[test]
+fn cost_of_rejecting_garbage_is_linear() {
+    // At 50 times the size, a quadratic parser needs 2,500 times the work.
+    let (small, large) = (garbage_costs(400), garbage_costs(20_000));
+    let is_linear = small.iter().zip(&large).all(|(small, large)| *large < 400 * (small + 1));
+    assert!(is_linear, "{small:?} ms grew to {large:?} ms");
 }
