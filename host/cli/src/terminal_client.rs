@@ -17,7 +17,7 @@ use crate::{
         job_monitor::JobMonitor,
         message_buffer::MessageBuffer,
         prompt,
-        stdout_stderr::{print_line, start_queueing},
+        stdout_stderr::{eprint_line, print_line, start_queueing},
     },
     verbs::compile::compiler,
 };
@@ -32,7 +32,7 @@ use quorate_store::Home;
 use quorate_views::{detached_json, not_started_json};
 use std::{
     env,
-    io::{self, Read},
+    io::{self, IsTerminal, Read},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     sync::{
@@ -156,7 +156,14 @@ fn open(
     };
     let mut session = Session::open(home, Arc::new(clock()), Arc::new(terminal))?;
     session.components.compiler = Some(compiler()?);
+    if io::stderr().is_terminal() {
+        session.components.on_compile = Some(print_compile_notice);
+    }
     Ok(session)
+}
+
+fn print_compile_notice(name: &str) {
+    eprint_line(&format!("quorate: compiling {name} for its first use"));
 }
 
 impl Client for SurveyClient {

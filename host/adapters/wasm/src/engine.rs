@@ -50,6 +50,7 @@ pub struct WasmEngine {
     inner: Arc<EngineInner>,
     limits: GuestLimits,
     compiler: Option<CompilerProcess>,
+    on_compile: Option<fn(&str)>,
 }
 
 struct EngineInner {
@@ -80,13 +81,18 @@ impl WasmEngine {
         let WasmEngineOptions { limits, compiler, .. } = options;
         let (commands, strategies) = (MemoryCache::default(), MemoryCache::default());
         let inner = Arc::new(EngineInner { engine, cache, commands, strategies });
-        Ok(Self { inner, limits, compiler })
+        Ok(Self { inner, limits, compiler, on_compile: None })
     }
 
     /// Returns the same engine, with the same caches, for loads with other limits and another
     /// compiler. See [`WasmEngineOptions`] for both.
     pub fn with_limits(&self, limits: GuestLimits, compiler: Option<CompilerProcess>) -> Self {
-        Self { inner: Arc::clone(&self.inner), limits, compiler }
+        Self { inner: Arc::clone(&self.inner), limits, compiler, on_compile: self.on_compile }
+    }
+
+    /// Sets the function that gets a component's name before it is compiled, which takes seconds.
+    pub fn with_compile_notice(self, on_compile: Option<fn(&str)>) -> Self {
+        Self { on_compile, ..self }
     }
 
     /// Loads a command's component. Errors call it `name`, such as a file name, until its manifest
@@ -167,8 +173,8 @@ impl WasmEngine {
         }
         let mut cache_use = CacheUse::InMemory;
         let load = async {
-            let (this, source) = (self.clone(), bytes.clone());
-            let compiled = tokio::task::spawn_blocking(move || this.compile::<M>(&source));
+            let (this, source, label) = (self.clone(), bytes.clone(), name.to_owned());
+            let compiled = tokio::task::spawn_blocking(move || this.compile::<M>(&label, &source));
             let compiled = compiled.await.map_err(interrupted)?.map_err(fail)?;
             let (linked, manifest) =
                 LinkedComponent::link(&self.inner.engine, &compiled, self.limits, name).await?;
@@ -203,6 +209,7 @@ impl WasmEngine {
     /// Takes a component from the disk cache, or compiles it. Blocks.
     fn compile<M: ComponentManifest>(
         &self,
+        name: &str,
         bytes: &ComponentBytes,
     ) -> Result<CompiledComponent<M>, String> {
         let EngineInner { engine, cache, .. } = &*self.inner;
@@ -221,6 +228,9 @@ impl WasmEngine {
             Some(CacheLookup::Untrusted(reason)) => CacheUse::Replaced(reason),
             None => CacheUse::None,
         };
+        if let Some(on_compile) = self.on_compile {
+            on_compile(name);
+        }
         let component = match &self.compiler {
             None => compile_in_process(engine, bytes)?,
             Some(compiler) => {

@@ -39,6 +39,8 @@ pub struct ComponentLoader {
     /// The compiler for plugins, which are untrusted. With `None`, this process compiles them
     /// without limits.
     pub compiler: Option<CompilerProcess>,
+    /// Called with a component's name before it is compiled.
+    pub on_compile: Option<fn(&str)>,
     /// The engine of all loads, created on first use.
     engine: Arc<Mutex<Option<WasmEngine>>>,
     script_components: Arc<ScriptComponents>,
@@ -53,7 +55,17 @@ impl ComponentLoader {
         let scripts = ScriptDirectories::new(home.root(), std::env::home_dir().as_deref());
         let (home, cache) = (home.root().to_owned(), home.cache());
         let (engine, script_components, pinning) = Default::default();
-        Self { home, cache, pinned, scripts, compiler: None, engine, script_components, pinning }
+        Self {
+            home,
+            cache,
+            pinned,
+            scripts,
+            compiler: None,
+            on_compile: None,
+            engine,
+            script_components,
+            pinning,
+        }
     }
 
     /// Returns the WebAssembly engine with limits given as `NAME=VALUE`. Bundled components and
@@ -69,7 +81,8 @@ impl ComponentLoader {
                 unset.insert(WasmEngine::new(options).map_err(EngineError::not_started)?)
             }
         };
-        Ok(engine.with_limits(limits, self.compiler.clone().filter(|_| !trusted)))
+        let compiler = self.compiler.clone().filter(|_| !trusted);
+        Ok(engine.with_limits(limits, compiler).with_compile_notice(self.on_compile))
     }
 
     /// Loads a command, with limits for its component. A user's plugin or script comes before a

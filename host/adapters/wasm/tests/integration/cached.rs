@@ -7,6 +7,7 @@ use std::{
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
+    sync::Mutex,
 };
 
 fn engine(path: &Path) -> WasmEngine {
@@ -38,6 +39,20 @@ async fn component_is_compiled_and_described_once() {
     for file in left {
         assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
     }
+}
+
+#[tokio::test]
+async fn only_a_compilation_is_announced() {
+    static NAMES: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    fn record(name: &str) {
+        NAMES.lock().unwrap().push(name.into());
+    }
+    let home = tempfile::tempdir().unwrap();
+    for name in ["first", "second"] {
+        let engine = engine(&home.path().join("cache")).with_compile_notice(Some(record));
+        engine.load(name, hostile("minimal")).await.unwrap();
+    }
+    assert_eq!(*NAMES.lock().unwrap(), ["first"]);
 }
 
 #[tokio::test]
