@@ -26,12 +26,15 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     server.wait_for_log("prod: repair is due in shop").await;
     server.run("repair -c prod --keyspace-name shop --segments 1 --intensity 1").await.code(0);
     server.wait_for_log("prod: no repair is due any more").await;
+    let rare = "schedule add rare --zone UTC --cron '0 3 29 2 *' -- repair -c prod --table shop";
+    server.run(rare).await.code(0).assert_stderr("repairs (rare) are too far apart");
 
     let backup = format!("backup -c prod --upload '{}'", upload_command(&server.env));
     server.run(&format!("{backup} --host {}", server.env.sim.seed())).await.code(0);
     let status = server.json("repairs status -c prod --keyspace-name shop").await;
     assert_eq!(table(&status, "customers")["state"], "ok");
     assert_eq!(status["last_backup"], Value::Null);
+    assert_eq!(status["rare_schedules"][0], "rare");
     server.run(&backup).await.code(0);
     let job = server.json("show last").await;
     assert_eq!(server.json("repairs status -c prod").await["last_backup"]["job"], job["job"]);

@@ -15,7 +15,7 @@ use quorate_engine::EngineError;
 use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
 use quorate_rest::{Cluster, Object, SavedDefinition, Schedule, Slot, Tasks};
 use quorate_views::{Timestamp, listed_state, table};
-use serde_json::json;
+use serde_json::{Value, json};
 
 /// The number of coming runs whose gaps are compared with a deadline.
 const SLOTS_FOR_DEADLINE: usize = 60;
@@ -113,9 +113,25 @@ fn add(
     if let Some(warning) = cron_warning(&saved).or_else(|| deadline_warning(&spec, now())) {
         eprint_line(&warning);
     }
+    if let Some(warning) = gc_grace_warning(client, &spec.cluster, &name) {
+        eprint_line(&format!("warning: {warning}"));
+    }
     check_schedule(client, &spec.cluster, &spec.request);
     print_text(&format!("to try it now, run `quorate schedule run {name}`"));
     Ok(())
+}
+
+/// Returns the server's warning if the schedule repairs some table too rarely.
+fn gc_grace_warning(client: &ApiClient, cluster: &str, name: &str) -> Option<String> {
+    let coverage = match client.get::<Value>(&format!("/clusters/{}/coverage", encoded(cluster))) {
+        Ok(coverage) => coverage.json,
+        Err(failure) => {
+            let error = EngineError::from(failure);
+            return Some(format!("cannot compare the schedules with gc_grace_seconds: {error}"));
+        }
+    };
+    let is_rare = coverage["rare_schedules"].as_array()?.contains(&json!(name));
+    coverage["schedule_warning"].as_str().filter(|_| is_rare).map(str::to_owned)
 }
 
 /// Returns a warning if the schedule will be overdue between two runs, even if both succeed.

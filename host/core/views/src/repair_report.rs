@@ -21,6 +21,10 @@ pub struct RepairReport {
     pub last_backup: Option<LastBackup>,
     pub last_drill: Option<DrillReport>,
     pub last_passed_drill: Option<DrillReport>,
+    /// A server's repair schedules that run too rarely for `gc_grace_seconds`.
+    pub rare_schedules: Vec<String>,
+    /// The warning about these schedules.
+    pub schedule_warning: Option<String>,
 }
 
 /// The newest complete backup of a cluster.

@@ -7,6 +7,7 @@ use quorate_journal::coverage::{
     ClusterHistory, CompleteBackup, Drill, Drills, IgnoreReason, RepairState, TableStatus,
 };
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// The repair status of a cluster's tables at one time. Times are milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +20,10 @@ pub struct RepairStatus {
     pub tables_read_at: Option<u64>,
     /// The time at which they were first read.
     pub watched_since: Option<u64>,
+    /// A server's repair schedules that run too rarely for some table.
+    pub rare_schedules: BTreeSet<String>,
+    /// The warning about these schedules.
+    pub schedule_warning: Option<String>,
     /// The newest complete backup.
     pub last_backup: Option<CompleteBackup>,
     /// A complete backup was found damaged, and is not purged.
@@ -94,12 +99,43 @@ impl RepairStatus {
             problem,
             tables_read_at: history.tables_read_at,
             watched_since: history.watched_since,
+            rare_schedules: BTreeSet::new(),
+            schedule_warning: None,
             last_backup: history.last_backup.clone(),
             has_damaged_backup: history.has_damaged_backup(),
             drills: history.drills.clone(),
             drill_failure: history.open_drill_failure().cloned(),
             at,
         }
+    }
+
+    /// Compares a server's schedules with each table's `gc_grace_seconds`. For a keyspace and a
+    /// table, `longest_gap` returns the most milliseconds between two repairs, and their schedules.
+    pub fn check_schedules(
+        &mut self,
+        longest_gap: impl Fn(&str, &str) -> Option<(u64, Vec<String>)>,
+    ) {
+        let watched = self.tables.iter().filter(|row| row.ignored.is_none());
+        let late = Vec::from_iter(watched.filter_map(|row| {
+            let (grace_s, (gap_ms, names)) =
+                (row.gc_grace_s?, longest_gap(&row.keyspace, &row.table)?);
+            (gap_ms / 1000 >= grace_s).then_some((grace_s, gap_ms / 1000, names, row))
+        }));
+        self.rare_schedules = late.iter().flat_map(|(_, _, names, _)| names).cloned().collect();
+        let shortest = late.iter().min_by_key(|(grace_s, ..)| *grace_s);
+        self.schedule_warning = shortest.map(|(grace_s, gap_s, _, row)| {
+            format!(
+                "the scheduled repairs ({}) are too far apart for {}: {}.{} waits up to {}, and \
+                 its gc_grace is {}, so deleted rows may come back; repair more often, or raise \
+                 gc_grace_seconds",
+                Vec::from_iter(self.rare_schedules.iter().map(String::as_str)).join(", "),
+                counted(late.len(), "table"),
+                row.keyspace,
+                row.table,
+                gc_grace_text(*gap_s),
+                gc_grace_text(*grace_s)
+            )
+        });
     }
 
     /// Returns the tables in a state.
@@ -213,6 +249,7 @@ impl RepairStatus {
             }
         }
         lines.extend(self.pace_warning().map(|text| format!("warning: {text}")));
+        lines.extend(self.schedule_warning.iter().map(|text| format!("warning: {text}")));
         lines.extend(self.unrepaired_note().map(|note| format!("note: {note}")));
         lines.push(match &self.last_backup {
             Some(CompleteBackup { began_at, job }) => {
@@ -282,6 +319,8 @@ impl RepairStatus {
             last_backup: self.last_backup.as_ref().map(backup),
             last_drill: self.drills.last.as_ref().map(DrillReport::new),
             last_passed_drill: self.drills.last_passed.as_ref().map(DrillReport::new),
+            rare_schedules: self.rare_schedules.iter().cloned().collect(),
+            schedule_warning: self.schedule_warning.clone(),
         }
     }
 }
@@ -337,6 +376,36 @@ mod tests {
         assert_eq!(json!(DrillReport::new(&last))["started"], false);
         last.tag = Some("nightly".into());
         assert!(drill_text(&last).starts_with("failed after"));
+    }
+
+    #[test]
+    fn schedules_must_be_closer_than_gc_grace() {
+        let row = |name: &str, days: u64, ignored| TableStatus {
+            keyspace: "shop".into(),
+            table: name.into(),
+            state: RepairState::New,
+            ignored,
+            gc_grace_s: Some(days * 86_400),
+            repaired_at: None,
+            fully_repaired_at: None,
+            percent: 0,
+            deadline: None,
+            restored_at: None,
+            slow_repair: None,
+            data_centers: [].into(),
+        };
+        let mut status = RepairStatus::new(&ClusterHistory::default(), &[], 99);
+        let exempt = row("exempt", 1, Some(IgnoreReason::Setting));
+        status.tables = vec![exempt, row("a", 32, None), row("b", 31, None), row("c", 10, None)];
+        status.check_schedules(|_, _| Some((7 * 86_400_000, vec!["weekly".into()])));
+        assert_eq!(status.schedule_warning, None);
+        status.check_schedules(|_, _| Some((31 * 86_400_000, vec!["monthly".into()])));
+        let text = status.text("prod");
+        assert!(
+            text.contains("2 tables: shop.c waits up to 31d, and its gc_grace is 10d"),
+            "{text}"
+        );
+        assert_eq!(status.report("prod").rare_schedules, ["monthly"]);
     }
 
     #[test]

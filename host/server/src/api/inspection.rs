@@ -13,7 +13,7 @@ use crate::{
     },
 };
 use quorate_engine::{ClusterSurvey, Discovery, DoctorReport, EngineError, LogRequest};
-use quorate_fleet::{Refusal, TaskRequest};
+use quorate_fleet::{Refusal, RepairSchedules, TaskRequest};
 use quorate_journal::coverage::RepairState;
 use quorate_ports::LogLevel;
 use quorate_rest as rest;
@@ -145,8 +145,11 @@ pub(super) async fn repairs(call: Call) -> Result<Reply, Problem> {
     // The messages may be about other clusters' jobs. The coverage monitor logs them.
     session.update_histories().await?;
     let (keyspaces, tables) = (call.query.texts("keyspace_name"), call.query.texts("table"));
-    let status = session.repair_status(&inspection.survey, 0, &keyspaces, &tables).await?;
-    call.state.live.reload_history(&call.cluster()?.name, None);
+    let mut status = session.repair_status(&inspection.survey, 0, &keyspaces, &tables).await?;
+    let cluster = call.cluster()?;
+    let schedules = RepairSchedules::new(&call.state.fleet(), &cluster);
+    status.check_schedules(|keyspace, table| schedules.longest_gap(keyspace, table));
+    call.state.live.reload_history(&cluster.name, None);
     let limit = match call.query.switch("fail_when_due") {
         Some(true) => RepairState::Due,
         Some(false) | None => RepairState::Overdue,

@@ -1,5 +1,5 @@
 //! A cluster's repairs and last backup, as the coverage monitor last judged them.
-use quorate_fleet::{Cluster, Fleet, RepairAlarm};
+use quorate_fleet::{Cluster, Fleet, RepairAlarm, RepairSchedules};
 use quorate_journal::coverage::{ClusterHistory, RepairState};
 use quorate_views::RepairStatus;
 use std::{collections::BTreeSet, sync::Arc};
@@ -20,7 +20,9 @@ impl CoverageSnapshot {
         history: Arc<ClusterHistory>,
         now: u64,
     ) -> Self {
-        let status = RepairStatus::new(&history, &cluster.spec.no_repair_alarm(), now);
+        let mut status = RepairStatus::new(&history, &cluster.spec.no_repair_alarm(), now);
+        let schedules = RepairSchedules::new(fleet, cluster);
+        status.check_schedules(|keyspace, table| schedules.longest_gap(keyspace, table));
         let last_backup = history.last_backup.as_ref().map(|backup| backup.began_at);
         // A cluster that has lost all of its backups cannot wait for the schedule's second slot.
         let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);

@@ -16,7 +16,12 @@ pub(crate) struct RepairScope {
     #[argument(role = Identifier, role = Keyspaces, value_name = "KS[.TABLE]")]
     pub(crate) table: Vec<String>,
     /// Leave out this table of the chosen keyspaces.
-    #[argument(conflicts = "table", role = Identifier, value_name = "[KS.]TABLE")]
+    #[argument(
+        conflicts = "table",
+        role = Identifier,
+        role = ExcludedTables,
+        value_name = "[KS.]TABLE"
+    )]
     pub(crate) exclude_table: Vec<String>,
     /// Leave out tables with TimeWindowCompactionStrategy (default in schedules).
     #[argument(scheduled_default = "true")]

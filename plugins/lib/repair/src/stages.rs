@@ -10,10 +10,10 @@ use crate::{
 use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_membership::{nodes, repair::down_replicas};
 use quorate_sdk::{
-    AfterFailure, Args, ArgumentKind, ArgumentRole, Arguments, CommandHelp, Condition, Cql,
-    Failure, HelpGroup, Host, Impact, Keyspace, Manifest, Node, NodeFacts, NodeFactsExt, Nodetool,
-    Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, ResultNote, Script, Select,
-    Stage, Tunables, UsageHint, argument,
+    AfterFailure, Args, ArgumentKind, ArgumentRole, Arguments, CommandHelp, CommandRole, Condition,
+    Cql, Failure, HelpGroup, Host, Impact, Keyspace, Manifest, Node, NodeFacts, NodeFactsExt,
+    Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, ResultNote,
+    Script, Select, Stage, Tunables, UsageHint, argument,
 };
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -36,7 +36,7 @@ pub fn full_manifest() -> Manifest {
         dry_run_stages: vec!["check".into(), "preview".into()],
         permissions: vec![Permission::ReportRepairs],
         help: help(),
-        roles: Some(Vec::new()),
+        roles: Some(vec![CommandRole::Repair]),
         ..quorate_sdk::manifest("repair", env!("CARGO_PKG_VERSION"), summary, Impact::None)
     }
 }

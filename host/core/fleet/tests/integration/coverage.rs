@@ -1,7 +1,8 @@
 //! The alarms for late repairs and backups.
 use crate::fixtures::*;
-use quorate_fleet::{Fleet, RepairAlarm, ScheduleSpec, TaskRequest};
-use serde_json::json;
+use quorate_fleet::{Fleet, RepairAlarm, RepairSchedules, ScheduleSpec, TaskRequest};
+use quorate_spec::CommandRoles;
+use serde_json::{Value, json};
 
 fn deadline(schedules: &[ScheduleSpec], last_backup: Option<u64>) -> Option<u64> {
     let mut fleet = fleet_of(&["a", "b"]);
@@ -101,4 +102,52 @@ fn reports_the_end_of_the_last_backup_schedule() {
     assert!(!reports(&fleet, "nightly", "nightly") && !reports(&fleet, "partial", "none"));
     save(&mut fleet, "second", &[]);
     assert!(!reports(&fleet, "nightly", "none"));
+}
+
+fn repair_schedule(cron: &str, arguments: Value) -> ScheduleSpec {
+    let request = from_json(json!({"command": "repair", "arguments": arguments}));
+    ScheduleSpec { request, ..backup_schedule(cron) }
+}
+
+/// Returns the most days between two repairs of `shop.orders`.
+fn repair_gap(schedules: &[ScheduleSpec], roles: Option<&CommandRoles>) -> Option<u64> {
+    let mut fleet = fleet_of(&["a", "b"]);
+    for (index, spec) in schedules.iter().enumerate() {
+        let checked = (spec.clone(), LIGHT, roles.cloned());
+        let record = fleet.save_schedule(&admin(), &format!("s{index}"), checked, START);
+        fleet.apply(&record.unwrap(), START);
+    }
+    let found = RepairSchedules::new(&fleet, &fleet.clusters["a"]).longest_gap("shop", "orders");
+    found.map(|(gap, _)| gap / DAY)
+}
+
+#[test]
+fn active_repair_schedules_of_a_cluster_add_up() {
+    let at = |cron: &str| repair_schedule(cron, json!({}));
+    let beside_monthly = |other| repair_gap(&[at("0 1 1 * *"), other], None);
+    assert_eq!(beside_monthly(at("0 1 16 * *")), Some(16));
+    assert_eq!(beside_monthly(at("@daily")), Some(1));
+    assert_eq!(beside_monthly(ScheduleSpec { paused: true, ..at("@daily") }), Some(31));
+    assert_eq!(beside_monthly(ScheduleSpec { cluster: "b".into(), ..at("@daily") }), Some(31));
+    assert_eq!(beside_monthly(backup_schedule("@daily")), Some(31));
+    assert_eq!(repair_gap(&[at("@daily")], Some(&CommandRoles::default())), None);
+}
+
+#[test]
+fn repair_schedule_counts_only_for_its_tables() {
+    let declared = BUNDLED.iter().find(|command| command.name == "repair").map(CommandRoles::of);
+    for (arguments, expected) in [
+        (json!({"table": ["logs", "shop"]}), Some(7)),
+        (json!({"table": "shop.orders"}), Some(7)),
+        (json!({"table": ["orders", "shop.items"]}), None),
+        (json!({"keyspace-name": "shop", "table": "orders"}), Some(7)),
+        (json!({"keyspace-name": "shop", "table": "items"}), None),
+        (json!({"exclude-table": "logs.orders"}), Some(7)),
+        (json!({"exclude-table": "orders"}), None),
+    ] {
+        let weekly = [repair_schedule("0 1 * * SAT", arguments.clone())];
+        for roles in [None, declared.as_ref()] {
+            assert_eq!(repair_gap(&weekly, roles), expected, "{arguments}");
+        }
+    }
 }

@@ -6,7 +6,7 @@ use quorate_contract::{Argument, ArgumentKind, ArgumentRole, CommandRole, Remedy
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The names that stand for each role, with spaces between them.
-const ARGUMENTS: [(ArgumentRole, &str); 26] = [
+const ARGUMENTS: [(ArgumentRole, &str); 27] = [
     (ArgumentRole::Service, "service"),
     (ArgumentRole::ConfDir, "conf-dir"),
     (ArgumentRole::Store, "store"),
@@ -21,6 +21,7 @@ const ARGUMENTS: [(ArgumentRole, &str); 26] = [
     (ArgumentRole::NewMachines, "new-machines"),
     (ArgumentRole::Keyspaces, "keyspace-name"),
     (ArgumentRole::NarrowsScope, "table list"),
+    (ArgumentRole::ExcludedTables, "exclude-table"),
     (ArgumentRole::JsonOutput, "json"),
     (ArgumentRole::AcceptLoss, "accept-loss"),
     (ArgumentRole::AcceptFewerReplicas, "accept-fewer-replicas"),
@@ -62,6 +63,7 @@ pub fn command_role(command: &str) -> Option<CommandRole> {
     match command {
         "backup" => Some(CommandRole::Backup),
         "reboot" => Some(CommandRole::RebootsMachine),
+        "repair" => Some(CommandRole::Repair),
         _ => None,
     }
 }
