@@ -109,4 +109,7 @@ pub enum ArgumentRole {
     /// A text that names a new place for the command's result. With it, the command's role
     /// `irreversible` does not apply, and the stages alone decide the job's effect.
     MakesCopy,
+    /// The `cluster_name` of the cluster whose backup a new cluster gets. On a server, a request
+    /// names a cluster in its token's scope, and the server fills in its `cluster_name`.
+    SourceCluster,
 }

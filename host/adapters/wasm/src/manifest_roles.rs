@@ -15,8 +15,18 @@ const OF_FLAGS: [ArgumentRole; 6] =
     [JsonOutput, AllowRackChange, NoAuth, PurgesData, DeletesMachines, AsksToContinue];
 
 /// The roles of a single text that the host itself uses, and that is therefore no plain name.
-const READ_BY_HOST: [ArgumentRole; 9] =
-    [Service, ConfDir, Store, StoreKey, SavedName, ClusterName, Admin, AdminPassword, Confirmation];
+const READ_BY_HOST: [ArgumentRole; 10] = [
+    Service,
+    ConfDir,
+    Store,
+    StoreKey,
+    SavedName,
+    ClusterName,
+    Admin,
+    AdminPassword,
+    Confirmation,
+    SourceCluster,
+];
 
 /// Lists the roles that decide consent and a job's scope once, when the job is created.
 fn fixed_roles() -> impl Iterator<Item = ArgumentRole> {

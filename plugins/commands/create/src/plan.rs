@@ -31,7 +31,8 @@ pub fn manifest() -> Manifest {
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
             .with_role(ArgumentRole::ClusterName),
         argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4")
-            .with_value_name("VERSION"),
+            .with_value_name("VERSION")
+            .with_role(ArgumentRole::Identifier),
         Argument { default: Some("admin".into()), ..admin },
         Argument {
             secret: true,

@@ -38,9 +38,11 @@ pub fn manifest() -> Manifest {
         argument("cluster-name", Text, "Cassandra's cluster_name (default: --name)")
             .with_role(ArgumentRole::ClusterName),
         argument("from-cluster", Text, "The backup's cluster_name, if it is another one")
-            .with_value_name("NAME"),
+            .with_value_name("NAME")
+            .with_role(ArgumentRole::SourceCluster),
         argument("cassandra-version", Text, "Version to install or expect, such as 5.0.4")
-            .with_value_name("VERSION"),
+            .with_value_name("VERSION")
+            .with_role(ArgumentRole::Identifier),
         argument("no-auth", Flag, "Let clients connect without a login")
             .with_role(ArgumentRole::NoAuth),
         set,

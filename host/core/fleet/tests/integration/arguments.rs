@@ -90,9 +90,9 @@ fn every_argument_is_classified_for_approvals() {
 #[test]
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
-                 as bandwidth days except exclude-table finish from heap in-dc intensity keep-tags \
-                 keyspace-name label node only-dc only-rack parallelism rack reason seed \
-                 segment-size snapshot source-dc sstable storage-mode table tag to ttl";
+                 as bandwidth cassandra-version days except exclude-table finish from heap in-dc \
+                 intensity keep-tags keyspace-name label node only-dc only-rack parallelism rack \
+                 reason seed segment-size snapshot source-dc sstable storage-mode table tag to ttl";
     assert_eq!(open_to("reboot"), names);
     assert_eq!(open_to("shop.orders"), names);
     assert_eq!(open_to("2001:db8::1"), names);

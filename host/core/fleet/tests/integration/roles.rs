@@ -68,10 +68,17 @@ fn renamed_commands_get_the_same_decisions() {
 
 #[test]
 fn released_commands_get_the_same_decisions() {
-    // No release had these arguments, so their names alone allow nothing.
+    // No release gave these arguments a meaning, so their names alone allow nothing.
     assert_same_decisions(
         released,
-        &["node-stop --reason", "repair --rack", "restore --as", "restore --snapshot"],
+        &[
+            "create --cassandra-version",
+            "restore-cluster --cassandra-version",
+            "node-stop --reason",
+            "repair --rack",
+            "restore --as",
+            "restore --snapshot",
+        ],
     );
 }
 
