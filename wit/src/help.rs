@@ -1,5 +1,5 @@
 //! The place of a command in the host's help.
-use crate::is_default;
+use crate::{FieldContent, FormField, Offer, Purpose, is_default};
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,13 @@ pub struct CommandHelp {
     /// The help shows `--impact`, because only the operator knows the command's effect.
     #[serde(skip_serializing_if = "is_default")]
     pub shows_impact: bool,
+    /// The fields of the dashboard's form, in order. If there are any, the other optional arguments
+    /// are folded away.
+    #[serde(skip_serializing_if = "is_default")]
+    pub form: Vec<FormField>,
+    /// The buttons and lists of the dashboard that this command serves.
+    #[serde(skip_serializing_if = "is_default")]
+    pub offers: Vec<Offer>,
 }
 
 impl CommandHelp {
@@ -38,6 +45,37 @@ impl CommandHelp {
     pub fn new(group: HelpGroup, position: u32, examples: &[&str]) -> Self {
         let examples = owned(examples);
         Self { group: Some(group), position: Some(position), examples, ..Self::default() }
+    }
+
+    /// Adds fields to the form.
+    #[must_use]
+    pub fn with_fields(mut self, fields: impl IntoIterator<Item = FormField>) -> Self {
+        self.form.extend(fields);
+        self
+    }
+
+    /// Adds plain fields to the form, each as the name of an argument and its label.
+    #[must_use]
+    pub fn with_labels(self, labels: &[(&str, &str)]) -> Self {
+        self.with_fields(labels.iter().map(|(argument, label)| FormField::new(argument, label)))
+    }
+
+    /// Adds an offer, with arguments such as `action=list`.
+    #[must_use]
+    pub fn with_offer(mut self, purpose: Purpose, arguments: &[&str]) -> Self {
+        self.offers.push(Offer { purpose, arguments: owned(arguments) });
+        self
+    }
+
+    /// Returns the offer for a purpose.
+    pub fn offer(&self, purpose: Purpose) -> Option<&Offer> {
+        self.offers.iter().find(|offer| offer.purpose == purpose)
+    }
+
+    /// Returns the name of the first argument whose field declares this content.
+    pub fn argument_for(&self, content: FieldContent) -> Option<&str> {
+        let field = self.form.iter().find(|field| field.content == Some(content))?;
+        Some(&field.argument)
     }
 }
 

@@ -18,6 +18,7 @@ mod backups;
 mod cql;
 mod facts;
 mod files;
+mod form;
 mod frozen;
 mod help;
 mod jmx;
@@ -44,6 +45,7 @@ pub use backups::{
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
 pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};
 pub use files::{FileFacts, Upload, WriteOptions};
+pub use form::{FieldContent, FormField, Offer, Purpose};
 pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};
 pub use help::{CommandHelp, HelpGroup, UsageHint};
 pub use jmx::{DEFAULT_BEANS, JMX_UNAVAILABLE, JmxOptions};

@@ -49,8 +49,12 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("node", "Node to forget"),
+        ("accept-data-loss", "Host id, to accept the loss of its data"),
+    ];
     let examples = ["-c prod --node 10.0.0.9", "-c prod --node 10.0.0.9 --yes-through assassinate"];
-    CommandHelp::new(HelpGroup::Clusters, 60, &examples)
+    CommandHelp::new(HelpGroup::Clusters, 60, &examples).with_labels(&labels)
 }
 
 /// Plans the stages `check`, `assassinate` and `verify`. A member also has `cleanup` and

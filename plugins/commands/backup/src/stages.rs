@@ -6,8 +6,8 @@ use quorate_node_data::Transfer;
 use quorate_sdk::{
     AfterFailure, Args, Argument,
     ArgumentKind::{Flag, Text},
-    ArgumentRole, CommandHelp, CommandRole, Failure, HelpGroup, Impact, Manifest, Permission,
-    PlanContext, PlanDocument, ResultNote, Stage, UsageHint, argument,
+    ArgumentRole, CommandHelp, CommandRole, Failure, FormField, HelpGroup, Impact, Manifest,
+    Permission, PlanContext, PlanDocument, ResultNote, Stage, UsageHint, argument,
 };
 use std::collections::BTreeSet;
 
@@ -80,6 +80,18 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("table", "Keyspaces or tables"),
+        FormField::new("label", "Label"),
+        FormField::new("store", "Backup store"),
+        FormField::new("keep-last", "Newest backups to keep"),
+        FormField::new("keep-daily", "Daily backups to keep"),
+        FormField::new("keep-weekly", "Weekly backups to keep").rare(),
+        FormField::new("keep-monthly", "Monthly backups to keep").rare(),
+        FormField::new("keep-within", "Keep backups up to this age").rare(),
+        FormField::new("full", "Upload all files again").rare(),
+        FormField::new("transfers", "Nodes at a time").rare(),
+    ];
     let examples = [
         "-c prod --store s3://backups/cassandra --label nightly",
         "-c prod --store file:///mnt/backups --table shop --bandwidth off",
@@ -88,7 +100,7 @@ fn help() -> CommandHelp {
         |word: &str| UsageHint::new(&[word], format!("did you mean `quorate backups {word}`?"));
     CommandHelp {
         hints: ["list", "show", "verify", "purge"].map(hint).into(),
-        ..CommandHelp::new(HelpGroup::Data, 30, &examples)
+        ..CommandHelp::new(HelpGroup::Data, 30, &examples).with_fields(fields)
     }
 }
 

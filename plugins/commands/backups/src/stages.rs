@@ -8,9 +8,9 @@ use quorate_backup_store::{
     LATEST_STAGE, LATEST_TAG, Purge, chosen_tag, latest_stage, plan_latest, with_chosen_tag,
 };
 use quorate_sdk::{
-    AfterFailure, Args, Backups, CommandHelp, Failure, Files, HelpGroup, Host, Impact, Manifest,
-    Node, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Results, Script,
-    Select, Stage,
+    AfterFailure, Args, Backups, CommandHelp, Failure, FieldContent, Files, FormField, HelpGroup,
+    Host, Impact, Manifest, Node, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext,
+    PlanDocument, Purpose, Results, Script, Select, Stage,
 };
 use std::collections::BTreeSet;
 
@@ -34,12 +34,48 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("action", "Action")
+            .with_menu(&["list", "show", "pin", "unpin", "verify", "drill", "purge"]),
+        FormField::new("tag", "Backup")
+            .with_content(FieldContent::Backup)
+            .when("action", &["show", "pin", "unpin", "verify", "drill", "purge"]),
+        FormField::new("label", "Label"),
+        FormField::new("store", "Backup store"),
+        FormField::new("schema", "Show the schema").when("action", &["show"]),
+        FormField::new("quick", "Check only the sizes").when("action", &["verify"]),
+        FormField::new("on-host", "Machine or spare host"),
+        FormField::new("from", "Node to restore")
+            .with_content(FieldContent::Node)
+            .when("action", &["drill"]),
+        FormField::new("query", "Queries to run").when("action", &["drill"]),
+        FormField::new("require-rows", "Each query must find rows").when("action", &["drill"]),
+        FormField::new("keep-last", "Newest backups to keep").when("action", &["purge"]),
+        FormField::new("keep-daily", "Daily backups to keep").when("action", &["purge"]),
+        FormField::new("keep-weekly", "Weekly backups to keep").when("action", &["purge"]),
+        FormField::new("keep-monthly", "Monthly backups to keep").when("action", &["purge"]),
+        FormField::new("keep-within", "Keep backups up to this age").when("action", &["purge"]),
+        FormField::new("dry-run", "Only show what would be removed").when("action", &["purge"]),
+        FormField::new("keep-incomplete", "Keep unfinished backups for")
+            .when("action", &["purge"])
+            .rare(),
+        FormField::new("all-rings", "Include other rings").when("action", &["purge"]).rare(),
+        FormField::new("allow-last", "Allow removing the last backup")
+            .when("action", &["purge"])
+            .rare(),
+    ];
     let examples = [
         "list -c prod --store s3://backups/cassandra",
         "verify -c prod --tag nightly-2rwq63lq",
         "purge -c prod --keep-daily 7 --keep-monthly 12",
     ];
     CommandHelp::new(HelpGroup::Data, 40, &examples)
+        .with_fields(fields)
+        .with_offer(Purpose::ListBackups, &["action=list"])
+        .with_offer(Purpose::ShowBackup, &["action=show"])
+        .with_offer(Purpose::PinBackup, &["action=pin"])
+        .with_offer(Purpose::UnpinBackup, &["action=unpin"])
+        .with_offer(Purpose::VerifyBackup, &["action=verify"])
 }
 
 /// Returns the keys of the nodes that divide the work, or `None` for all targets. Any node reaches

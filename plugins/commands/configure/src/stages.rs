@@ -34,12 +34,20 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("set", "Settings to change"),
+        ("unset", "Settings to remove"),
+        ("jvm", "JVM options"),
+        ("apply", "Apply the change by"),
+        ("dry-run", "Only show the changes"),
+        ("canary", "Change one node first"),
+    ];
     let examples = [
         "-c prod --set concurrent_reads=64 --dry-run",
         "-c prod --set concurrent_reads=64 --canary",
         "-c prod --jvm -Xmx8G",
     ];
-    CommandHelp::new(HelpGroup::Nodes, 30, &examples)
+    CommandHelp::new(HelpGroup::Nodes, 30, &examples).with_labels(&labels)
 }
 
 /// Plans to check every node, then change one node alone, then the rest. A dry run only checks.

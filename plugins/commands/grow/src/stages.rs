@@ -43,6 +43,11 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("new-host", "New hosts"),
+        ("new-machines", "Machines from the provider"),
+        ("no-cleanup", "Skip the cleanup"),
+    ];
     let examples = [
         "-c prod --new-host '10.0.0.4 rack=rack1' --dry-run",
         "-c prod --new-hosts hosts.txt --install apt",
@@ -50,7 +55,7 @@ fn help() -> CommandHelp {
     CommandHelp {
         suggest_for: ["add-node", "add-nodes", "bootstrap", "join"].map(Into::into).into(),
         hints: vec![machines::quoting_hint()],
-        ..CommandHelp::new(HelpGroup::Clusters, 20, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 20, &examples).with_labels(&labels)
     }
 }
 

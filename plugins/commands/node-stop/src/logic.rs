@@ -15,6 +15,7 @@ pub fn manifest() -> Manifest {
     let reason =
         argument("reason", ArgumentKind::Text, "Why the node is down, for other operators");
     let time = "Planned length from now; a server raises the alarm after it [default: 2h]";
+    let labels = [("reason", "Reason"), ("for", "Planned length")];
     let examples = ["-c prod --node 10.0.0.3 --reason 'new power supply' --for 1h"];
     Manifest {
         arguments: vec![
@@ -33,7 +34,7 @@ pub fn manifest() -> Manifest {
         ],
         programs: vec!["service".into()],
         lighter_stages: vec![MARK.into()],
-        help: CommandHelp::new(HelpGroup::Nodes, 12, &examples),
+        help: CommandHelp::new(HelpGroup::Nodes, 12, &examples).with_labels(&labels),
         roles: Some(vec![CommandRole::BeginsMaintenance]),
         ..quorate_sdk::manifest(
             "node-stop",

@@ -47,9 +47,10 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [("node", "Dead node")];
     let examples =
         ["-c prod --node 10.0.0.4 --dry-run", "-c prod --node 10.0.0.4 --yes-through remove"];
-    CommandHelp::new(HelpGroup::Clusters, 50, &examples)
+    CommandHelp::new(HelpGroup::Clusters, 50, &examples).with_labels(&labels)
 }
 
 /// Plans the stages `check`, `seeds`, `cleanup`, `block-old`, `remove` and `repair`.

@@ -80,6 +80,12 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("node", "Dead node"),
+        ("new-host", "New hosts"),
+        ("new-machine", "Use machines from the provider"),
+        ("all", "Replace every node"),
+    ];
     let examples = [
         "-c prod --node 10.0.0.3 --new-host 10.0.0.9",
         "-c prod --node 10.0.0.3 --yes-through join",
@@ -87,7 +93,7 @@ fn help() -> CommandHelp {
     ];
     CommandHelp {
         suggest_for: vec!["replace-node".into()],
-        ..CommandHelp::new(HelpGroup::Clusters, 40, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 40, &examples).with_labels(&labels)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The steps of `restart`: close clients' connections, drain, stop, start, wait until healthy.
 use quorate_sdk::{
     Args, ArgumentKind, CommandHelp, Failure, Healthy, HelpGroup, Host, Impact, Manifest, Node,
-    Outcome, PlanContext, PlanDocument, ServiceCommand, ServiceControl, ServiceStep, argument,
+    Outcome, PlanContext, PlanDocument, Purpose, ServiceCommand, ServiceControl, ServiceStep,
+    argument,
 };
 
 /// Returns the manifest of `restart`.
@@ -29,12 +30,15 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [("no-drain", "Skip the drain"), ("wait-timeout", "Time limit for the startup")];
     let examples = [
         "-c prod --dry-run",
         "-c prod --rack rack1 --canary",
         "-c prod --service 'systemctl {verb} cassandra'",
     ];
     CommandHelp::new(HelpGroup::Nodes, 10, &examples)
+        .with_labels(&labels)
+        .with_offer(Purpose::RestartNode, &[])
 }
 
 /// Validates the arguments and returns the default plan of one stage.

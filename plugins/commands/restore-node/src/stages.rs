@@ -6,8 +6,8 @@ use quorate_repair::embedded;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Flag, Text},
-    ArgumentRole, CommandHelp, Failure, HelpGroup, Impact, Manifest, NodeFactsExt, Permission,
-    PlanContext, PlanDocument, Stage, argument,
+    ArgumentRole, CommandHelp, Failure, FieldContent, FormField, HelpGroup, Impact, Manifest,
+    NodeFactsExt, Permission, PlanContext, PlanDocument, Stage, argument,
 };
 use quorate_service::Service;
 
@@ -48,11 +48,15 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("tag", "Backup").with_content(FieldContent::Backup),
+        FormField::new("store", "Backup store"),
+    ];
     let examples = [
         "-c prod --node 10.0.0.3 --tag nightly-2rwq63lq --dry-run",
         "-c prod --node 10.0.0.3 --tag nightly-2rwq63lq",
     ];
-    CommandHelp::new(HelpGroup::Clusters, 110, &examples)
+    CommandHelp::new(HelpGroup::Clusters, 110, &examples).with_fields(fields)
 }
 
 pub(crate) fn tag(args: &Args) -> Result<&str, Failure> {

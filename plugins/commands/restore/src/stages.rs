@@ -8,8 +8,9 @@ use quorate_repair::embedded;
 use quorate_sdk::{
     Args, Argument,
     ArgumentKind::{Duration, Flag, Text},
-    ArgumentRole, CommandHelp, Failure, HelpGroup, Impact, Manifest, Permission, PlanContext,
-    PlanDocument, Remedy, ResultNote, Select, Stage, StreamKind, Streams, argument,
+    ArgumentRole, CommandHelp, Failure, FieldContent, FormField, HelpGroup, Impact, Manifest,
+    Permission, PlanContext, PlanDocument, Purpose, Remedy, ResultNote, Select, Stage, StreamKind,
+    Streams, argument,
 };
 
 /// Keyspaces that hold a node's identity, its peers and its schema.
@@ -124,12 +125,23 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("tag", "Backup").with_content(FieldContent::Backup),
+        FormField::new("table", "Keyspaces or tables"),
+        FormField::new("roll-back", "Replace the live rows"),
+        FormField::new("as", "Restore under a new name"),
+        FormField::new("store", "Backup store"),
+        FormField::new("stream", "Stream into another ring").rare(),
+        FormField::new("roles", "Also restore the roles").rare(),
+    ];
     let examples = [
         "-c prod --roll-back --tag nightly-2rwq63lq --table shop",
         "-c prod --tag latest --table shop --yes-through load",
         "-c staging --from-cluster shop --tag latest --stream",
     ];
     CommandHelp::new(HelpGroup::Data, 50, &examples)
+        .with_fields(fields)
+        .with_offer(Purpose::RestoreBackup, &[])
 }
 
 /// The place that the backup comes from.

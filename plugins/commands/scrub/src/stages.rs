@@ -10,7 +10,7 @@ use quorate_lifecycle::Paths;
 use quorate_membership::{flags, nodes};
 use quorate_repair::embedded::{self, SegmentHost};
 use quorate_sdk::{
-    Args, CommandHelp, Failure, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
+    Args, CommandHelp, Failure, FormField, HelpGroup, Impact, Manifest, Node, Outcome, Permission,
     PlanContext, PlanDocument, Select, ServiceControl, Stage, Stages,
 };
 use quorate_service::Service;
@@ -37,11 +37,23 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("table", "Tables"),
+        FormField::new("node", "Nodes"),
+        FormField::new("mode", "Mode"),
+        FormField::new("skip-corrupted", "Drop damaged counters")
+            .when("mode", &["online", "offline"]),
+        FormField::new("jobs", "SSTables at a time").when("mode", &["online"]),
+        FormField::new("validate", "Check each value").when("mode", &["offline"]),
+        FormField::new("heap", "Heap size").when("mode", &["offline"]),
+        FormField::new("sstable", "SSTables to move away").when("mode", &["delete"]),
+        FormField::new("all-sstables", "Move all SSTables away").when("mode", &["delete"]),
+    ];
     let examples = [
         "-c prod --table shop.orders",
         "-c prod --table shop.orders --node 10.0.0.3 --mode offline",
     ];
-    CommandHelp::new(HelpGroup::Data, 80, &examples)
+    CommandHelp::new(HelpGroup::Data, 80, &examples).with_fields(fields)
 }
 
 /// Plans one stage with the name of the mode, preceded by `check` if the mode stops nodes.

@@ -36,8 +36,13 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("seed", "Seed nodes"),
+        ("per-dc", "Seeds in each data center"),
+        ("dry-run", "Only show the changes"),
+    ];
     let examples = ["-c prod --dry-run", "-c prod --seed 10.0.0.1 --seed 10.0.0.2"];
-    CommandHelp::new(HelpGroup::Clusters, 70, &examples)
+    CommandHelp::new(HelpGroup::Clusters, 70, &examples).with_labels(&labels)
 }
 
 /// Plans to check all nodes that are up, and then to change them. A dry run only checks.

@@ -55,11 +55,16 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("node", "Nodes to decommission"),
+        ("wipe", "Move the data aside"),
+        ("delete-machines", "Delete the machines"),
+    ];
     let examples =
         ["-c prod --node 10.0.0.4 --dry-run", "-c prod --node 10.0.0.4 --yes-through leave"];
     CommandHelp {
         suggest_for: vec!["decommission".into()],
-        ..CommandHelp::new(HelpGroup::Clusters, 30, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 30, &examples).with_labels(&labels)
     }
 }
 

@@ -34,9 +34,17 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("to", "Cassandra version"),
+        ("install", "Package manager"),
+        ("tarball-url", "URL of a tarball"),
+        ("sha256", "Checksum of the tarball"),
+        ("sstables", "Rewrite the SSTables"),
+        ("back", "Roll back the last upgrade"),
+    ];
     let examples =
         ["-c prod --to 5.0.5 --install apt", "-c prod --to 5.0.5 --install-script ./install.sh"];
-    CommandHelp::new(HelpGroup::Nodes, 40, &examples)
+    CommandHelp::new(HelpGroup::Nodes, 40, &examples).with_labels(&labels)
 }
 
 /// The stages that the arguments ask for.

@@ -48,13 +48,20 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("new-host", "New hosts"),
+        ("new-machines", "Machines from the provider"),
+        ("from", "Data center to copy"),
+        ("clients-are-local", "All clients stay in their data center"),
+        ("replication", "Replicas of each keyspace"),
+    ];
     let examples = [
         "-c prod --new-hosts dc2.txt --clients-are-local",
         "-c prod --new-machines '3 dc=dc2' --clients-are-local",
     ];
     CommandHelp {
         hints: vec![machines::quoting_hint()],
-        ..CommandHelp::new(HelpGroup::Clusters, 80, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 80, &examples).with_labels(&labels)
     }
 }
 

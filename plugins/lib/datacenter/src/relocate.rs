@@ -36,10 +36,17 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("from", "Data center to leave"),
+        ("new-host", "New hosts"),
+        ("new-machines", "Machines from the provider"),
+        ("clients-are-local", "All clients stay in their data center"),
+        ("replication", "Replicas of each keyspace"),
+    ];
     let examples = ["-c prod --dc dc1 --new-hosts dc2.txt --clients-are-local"];
     CommandHelp {
         hints: vec![machines::quoting_hint(), planning::from_hint()],
-        ..CommandHelp::new(HelpGroup::Clusters, 90, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 90, &examples).with_labels(&labels)
     }
 }
 

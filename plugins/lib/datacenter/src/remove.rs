@@ -37,10 +37,15 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let labels = [
+        ("from", "Data center to remove"),
+        ("wipe", "Move the data aside"),
+        ("delete-machines", "Delete the machines"),
+    ];
     let examples = ["-c prod --dc dc1 --dry-run", "-c prod --dc dc1 --delete-machines"];
     CommandHelp {
         hints: vec![planning::from_hint()],
-        ..CommandHelp::new(HelpGroup::Clusters, 100, &examples)
+        ..CommandHelp::new(HelpGroup::Clusters, 100, &examples).with_labels(&labels)
     }
 }
 

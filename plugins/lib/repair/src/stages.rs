@@ -11,9 +11,9 @@ use quorate_lifecycle::{Release, check_repairable, repairs_by_itself};
 use quorate_membership::{nodes, repair::down_replicas};
 use quorate_sdk::{
     AfterFailure, Args, ArgumentKind, ArgumentRole, Arguments, CommandHelp, CommandRole, Condition,
-    Cql, Failure, HelpGroup, Host, Impact, Keyspace, Manifest, Node, NodeFacts, NodeFactsExt,
-    Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs, Replicas, ResultNote,
-    Script, Select, Stage, Tunables, UsageHint, argument,
+    Cql, Failure, FieldContent, FormField, HelpGroup, Host, Impact, Keyspace, Manifest, Node,
+    NodeFacts, NodeFactsExt, Nodetool, Outcome, Permission, PlanContext, PlanDocument, Repairs,
+    Replicas, ResultNote, Script, Select, Stage, Tunables, UsageHint, argument,
 };
 use std::{collections::BTreeSet, rc::Rc};
 
@@ -51,6 +51,15 @@ pub fn manifest() -> Manifest {
 }
 
 fn help() -> CommandHelp {
+    let fields = [
+        FormField::new("table", "Keyspaces or tables"),
+        FormField::new("exclude-table", "Tables to leave out"),
+        FormField::new("node", "Only this node"),
+        FormField::new("in-dc", "Only this data center"),
+        FormField::new("intensity", "Intensity").with_content(FieldContent::Intensity),
+        FormField::new("incremental", "Incremental repair"),
+        FormField::new("whole", "Repair without segments").rare(),
+    ];
     let examples =
         ["-c prod", "-c prod --node 10.0.0.3", "-c prod --table shop --intensity 0.5 --detach"];
     CommandHelp {
@@ -58,7 +67,7 @@ fn help() -> CommandHelp {
             UsageHint::new(&["status"], "did you mean `quorate repairs status`?"),
             UsageHint::new(&["--full"], "a repair is full unless you add --incremental"),
         ],
-        ..CommandHelp::new(HelpGroup::Data, 10, &examples)
+        ..CommandHelp::new(HelpGroup::Data, 10, &examples).with_fields(fields)
     }
 }
 
