@@ -104,6 +104,17 @@ impl Drills {
         }
     }
 
+    /// Forgets the drills that passed after `now`. Later failures count from `now`.
+    pub(super) fn forget_after(&mut self, now: u64) {
+        let Self { last, last_passed, recent, other_failures } = std::mem::take(self);
+        for drill in recent.into_iter().chain(other_failures).chain(last_passed).chain(last) {
+            if !drill.has_passed || drill.ended_at <= now {
+                let (began_at, ended_at) = (drill.began_at.min(now), drill.ended_at.min(now));
+                self.add(&Drill { began_at, ended_at, ..drill });
+            }
+        }
+    }
+
     /// Returns the answer of `backups.context` with the facts about the drills of these stores.
     pub fn added_to(mut self, context: BackupContext, stores: &JobStores) -> BackupContext {
         self.recent.retain(|drill| drill.stores.overlaps(stores));

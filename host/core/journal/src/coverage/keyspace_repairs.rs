@@ -79,6 +79,15 @@ pub(super) struct KeyspaceSummary {
     /// The tables that some repair named or excluded.
     pub(super) named: BTreeMap<String, TableSummary>,
     pub(super) others: TableSummary,
+    /// The time of the newest repair; `None` if an older quorate made the summary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    newest: Option<u64>,
+}
+
+impl KeyspaceSummary {
+    pub(super) fn newest(&self) -> u64 {
+        self.newest.unwrap_or(self.others.everywhere.any.oldest)
+    }
 }
 
 /// The newest repair of every token range of a keyspace, for each kind of repair.
@@ -106,6 +115,12 @@ impl KeyspaceRepairs {
                 self.scopes[index].1.raise(&start, &end, time);
             }
         }
+    }
+
+    /// Forgets the repairs after a time. Their ranges count as never repaired, since only the
+    /// newest repair of a range is kept.
+    pub fn forget_after(&mut self, limit: u64) {
+        self.scopes.iter_mut().for_each(|(_, times)| times.forget_after(limit));
     }
 
     /// Drops the scopes whose tables and ranges have all been repaired again, in whatever groups,
@@ -154,6 +169,7 @@ impl KeyspaceRepairs {
         };
         let names = BTreeSet::from_iter(self.scopes.iter().flat_map(|it| it.0.tables.names()));
         KeyspaceSummary {
+            newest: self.scopes.iter().map(|(_, times)| times.newest()).max(),
             others: summarize(None),
             named: names.into_iter().map(|name| (name.clone(), summarize(Some(name)))).collect(),
         }

@@ -153,6 +153,14 @@ impl RepairCycles {
         self.0.is_empty()
     }
 
+    pub(super) fn newest_time(&self) -> Option<u64> {
+        self.0.first()?.last_repair_at
+    }
+
+    pub(super) fn forget_after(&mut self, now: u64) {
+        self.0.retain(|cycle| cycle.last_repair_at <= Some(now));
+    }
+
     /// Returns the cycle of a job.
     pub fn get(&self, job: &JobId) -> Option<&RepairCycle> {
         self.0.iter().find(|cycle| cycle.job == *job)

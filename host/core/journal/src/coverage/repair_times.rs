@@ -132,6 +132,14 @@ impl RepairTimes {
         starts.zip(ends).map(|((start, time), end)| (start, end, time))
     }
 
+    /// Makes the tokens with a later time count as never repaired.
+    pub(super) fn forget_after(&mut self, limit: u64) {
+        let times = self.steps.values_mut().chain([&mut self.first]);
+        times.filter(|time| **time > limit).for_each(|time| *time = NEVER);
+        let mut previous = self.first;
+        self.steps.retain(|_, time| std::mem::replace(&mut previous, *time) != *time);
+    }
+
     pub(super) fn newest(&self) -> u64 {
         self.steps.values().copied().fold(self.first, u64::max)
     }
