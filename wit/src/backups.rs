@@ -125,6 +125,55 @@ pub enum BackupReport {
         /// The new state.
         to: BackupChange,
     },
+    /// The job's store has these backups now. The dashboard reads this report from a dry run, and
+    /// the history ignores it.
+    Listed {
+        /// The backups, in any order. Several reports add up.
+        backups: Vec<ListedBackup>,
+    },
+}
+
+/// A backup in a store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub struct ListedBackup {
+    /// Its name.
+    pub tag: String,
+    /// The `created-ms` of the job that made it; 0 if that is unknown.
+    pub created_ms: u64,
+    /// Its state.
+    pub state: ListedState,
+    /// Its size on all nodes, if that is known.
+    #[serde(skip_serializing_if = "is_default")]
+    pub bytes: Option<u64>,
+    /// Its content, each as `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
+    #[serde(skip_serializing_if = "is_default")]
+    pub tables: Vec<String>,
+    /// No purge removes it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub pinned: bool,
+    /// It is not of the job's ring.
+    #[serde(skip_serializing_if = "is_default")]
+    pub other_ring: bool,
+}
+
+/// The state of a [`ListedBackup`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum ListedState {
+    /// It has every node of its ring.
+    Complete,
+    /// It is finished, but lacks nodes.
+    Partial,
+    /// Its job still runs, or has failed.
+    Incomplete,
+    /// A file is missing or damaged.
+    Damaged,
+    /// Its records cannot be read.
+    #[default]
+    Unreadable,
 }
 
 /// The new state of a backup.
@@ -138,4 +187,6 @@ pub enum BackupChange {
     Intact,
     /// The backup was deleted.
     Removed,
+    /// This job reads all of the backup. That counts once its last stage is done on all its nodes.
+    Verified,
 }

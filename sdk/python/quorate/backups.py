@@ -76,7 +76,7 @@ class Backups:
     def report_changed(
         self,
         created_ms: Sequence[int],
-        to: Literal["damaged", "intact", "removed"],
+        to: Literal["damaged", "intact", "removed", "verified"],
         *,
         ring: RingRecord | None = None,
     ) -> None:

@@ -326,6 +326,7 @@ fn describe_backup(report: &BackupReport) -> String {
         BackupReport::Made { complete: true } => "complete backup".into(),
         BackupReport::Made { complete: false } => "partial backup".into(),
         BackupReport::Drill { .. } => "restore drill".into(),
+        BackupReport::Listed { backups } => format!("listed backups: {}", backups.len()),
         BackupReport::Restored { tables } if tables.is_empty() => "restore of all tables".into(),
         BackupReport::Restored { tables } => {
             format!("restored keyspaces or tables: {}", tables.len())
@@ -335,6 +336,7 @@ fn describe_backup(report: &BackupReport) -> String {
                 BackupChange::Damaged => "damaged",
                 BackupChange::Intact => "intact",
                 BackupChange::Removed => "removed",
+                BackupChange::Verified => "verified",
             };
             format!("{state} backups: {}", backups.len())
         }

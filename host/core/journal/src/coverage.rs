@@ -24,5 +24,6 @@ pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
 pub use drills::{Drill, DrillReader, Drills};
 pub use job_stores::JobStores;
 pub use keyspace_repairs::KeyspaceRepairs;
+pub use quorate_contract::ListedBackup;
 pub use repair_cycles::{RepairCycle, RepairCycles, SlowRepair};
 pub use table_status::{IgnoreReason, RepairState, TableStatus};

@@ -1,5 +1,6 @@
 //! Renders what the checks of a dry run have found, and what they have left out.
 use crate::{PlanView, counted, plugin_report::escape, stream_progress::bytes_text};
+use quorate_journal::coverage::ListedBackup;
 use quorate_ring::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -77,6 +78,9 @@ pub struct DryRunReport {
     /// The last total that each node's checks gave as progress. The plan shows them as bytes.
     #[serde(skip)]
     pub totals: BTreeMap<NodeId, u64>,
+    /// The backups in the job's store; `None` if the checks have not listed them.
+    #[serde(skip)]
+    pub backups: Option<Vec<ListedBackup>>,
     /// The command's further information.
     pub notes: Vec<CheckRemark>,
     /// The warnings of the checks.

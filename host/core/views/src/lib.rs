@@ -114,7 +114,7 @@ pub use ring_overview::{
     FailureTolerance, RING_STEPS, RingDataCenter, RingKeyspace, RingNode, RingOutages, RingOverview,
 };
 pub use stage_text::stage_lines;
-pub use stream_progress::{StreamProgress, StreamUpdate};
+pub use stream_progress::{StreamProgress, StreamUpdate, bytes_text};
 pub use stress_counts::{RequestFault, StressCounts};
 pub use time_format::{clock_time, date_time, duration, parse_date_time, timestamp};
 pub use timeline::{Timeline, TimelineEvent, TimelineExtent};

@@ -76,7 +76,7 @@ pub struct DiskUse {
 
 impl DiskUse {
     /// Returns the used space in percent, rounded up as `df` does.
-    pub(crate) fn percent(&self) -> u64 {
+    pub fn percent(&self) -> u64 {
         let size = self.used_bytes.saturating_add(self.free_bytes);
         self.used_bytes.saturating_mul(100).div_ceil(size.max(1))
     }

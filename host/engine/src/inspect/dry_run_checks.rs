@@ -10,7 +10,7 @@ use crate::{
         launch_request::LaunchRequest,
     },
 };
-use quorate_contract::ArgumentRole;
+use quorate_contract::{ArgumentRole, BackupReport};
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
 use quorate_ports::{LogLevel, NodeKey, Outcome};
 use quorate_ring::NodeId;
@@ -162,6 +162,11 @@ async fn run_stages(
         add_message(report, &view, entry);
         if let Record::Progress { node, count: Some(count), .. } = &entry.record {
             report.totals.insert(*node, count.total);
+        }
+        if let Record::BackupReported { report: reported, .. } = &entry.record
+            && let BackupReport::Listed { backups } = &**reported
+        {
+            report.backups.get_or_insert_default().extend_from_slice(backups);
         }
         // The next stage replaces the nodes' outcomes.
         if view.job.stages().last().is_some_and(|stage| stage.ended_at.is_some()) {

@@ -4,7 +4,10 @@ use quorate_backup_store::{
     Backup, BackupState, DrillDamage, Inventory, OWN_RING, Part, PinState, Store,
 };
 use quorate_membership::text::{age, bytes, utc};
-use quorate_sdk::{Backups, Failure, Files, Host, Node, NodeFacts, OnLost, Outcome, Script};
+use quorate_sdk::{
+    BackupReport, Backups, Failure, Files, Host, ListedBackup, ListedState, Node, NodeFacts,
+    OnLost, Outcome, Script,
+};
 use serde_json::{Value, json};
 
 const HEADING: &str = "TAG|STATE|STARTED|AGE|NODES|SIZE|UPLOADED|CONTENT|LABEL|NOTES";
@@ -126,6 +129,37 @@ pub(crate) fn list<H: Host + Script + Files + Backups>(
     };
     print(store.node(), text)?;
     Ok(Outcome::done("listed the backups"))
+}
+
+/// Reports the list to the host, which shows it in the dashboard.
+pub(crate) fn preview<H: Host + Script + Files + Backups>(
+    store: &Store<'_, H>,
+    options: &Options<'_>,
+) -> Result<Outcome, Failure> {
+    let (inventory, _) = read_inventory(store, options)?;
+    let summary = match inventory.backups.len() {
+        // This fails if the store does not exist.
+        0 => store.describe_empty()?,
+        count => format!("backups in the store: {count}"),
+    };
+    let listed = |backup: &Backup| ListedBackup {
+        tag: backup.start.tag.clone(),
+        created_ms: backup.start.job_ms,
+        state: match backup.state() {
+            _ if backup.is_damaged => ListedState::Damaged,
+            BackupState::Complete => ListedState::Complete,
+            BackupState::Partial => ListedState::Partial,
+            BackupState::Incomplete => ListedState::Incomplete,
+            BackupState::Unreadable => ListedState::Unreadable,
+        },
+        bytes: backup.finish.as_ref().map(|finish| finish.bytes),
+        tables: backup.start.names().to_vec(),
+        pinned: inventory.pin_of(backup) == PinState::Pinned,
+        other_ring: inventory.ring_of(backup).is_some_and(|ring| ring != OWN_RING),
+    };
+    let backups = inventory.backups.iter().map(listed).collect();
+    store.node().host().report_backups(&BackupReport::Listed { backups })?;
+    Ok(Outcome::done(summary))
 }
 
 pub(crate) fn show<H: Host + Script + Files + Backups>(

@@ -6,7 +6,7 @@ use crate::{
 use quorate_backup_store::{Backup, BackupState, DrillDamage, Store};
 use quorate_membership::text::bytes;
 use quorate_sdk::{
-    BackupChange, Backups, Failure, Files, Host, Outcome, ResultNote, Results, Script,
+    BackupChange, BackupReport, Backups, Failure, Files, Host, Outcome, ResultNote, Results, Script,
 };
 use serde_json::json;
 
@@ -45,6 +45,10 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
     let outcome = result?;
     // The host shows this only if every run succeeds. A later stage would prevent their retry.
     node.note(ResultNote::product(good_verdict(&backup, is_quick)));
+    if !is_quick && node.context().target_index == 0 {
+        let (backups, to) = (vec![backup.start.job_ms], BackupChange::Verified);
+        node.host().report_backups(&BackupReport::Changed { backups, ring: None, to })?;
+    }
     if backup.is_damaged {
         if node.context().target_index == 0 {
             for (store, _) in store.pieces(&backup)? {

@@ -3,7 +3,7 @@ use super::{drills::DrillReader, job_stores::JobStores};
 use crate::{JobCommand, JobView, JournalEntry, Record};
 use quorate_contract::{BackupChange, BackupReport, CommandRole, RingRecord};
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
-use quorate_schedule::{JobEnd, JobId, NodePhase};
+use quorate_schedule::{JobEnd, JobId, NodePhase, Transition};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -39,6 +39,8 @@ pub struct BackupReports {
     made_complete: Option<bool>,
     /// The changes of earlier backups.
     pub changes: Vec<ChangedBackups>,
+    /// The verifications that wait for the end of the job.
+    verifying: Vec<ChangedBackups>,
     /// The job's drill.
     pub drill: DrillReader,
     /// The tables of each restore, and the time of its report.
@@ -57,19 +59,31 @@ impl BackupReports {
             return;
         }
         self.drill.apply(view, entry);
+        if matches!(entry.record, Record::Step(Transition::Finished { end: JobEnd::Completed }))
+            && is_last_stage_done(view)
+        {
+            self.changes.append(&mut self.verifying);
+        }
         let Record::BackupReported { report, .. } = &entry.record else { return };
         match &**report {
             BackupReport::Made { complete } => self.made_complete = Some(*complete),
-            BackupReport::Drill { .. } => {}
+            BackupReport::Drill { .. } | BackupReport::Listed { .. } => {}
             BackupReport::Restored { tables } => self.restores.push((tables.clone(), entry.at)),
-            BackupReport::Changed { backups, ring, to } => self.changes.push(ChangedBackups {
-                backups: backups.clone(),
-                ring: ring.as_ref().map(recorded_identity),
-                stores: JobStores::of(&view.definition),
-                to: *to,
-                // Damage that another node or job has found during the check must prevail.
-                at: if *to == BackupChange::Intact { view.created_at } else { entry.at },
-            }),
+            BackupReport::Changed { backups, ring, to } => {
+                // Damage that another node or job has found during a check must prevail.
+                let (list, at) = match to {
+                    BackupChange::Verified => (&mut self.verifying, view.created_at),
+                    BackupChange::Intact => (&mut self.changes, view.created_at),
+                    BackupChange::Damaged | BackupChange::Removed => (&mut self.changes, entry.at),
+                };
+                list.push(ChangedBackups {
+                    backups: backups.clone(),
+                    ring: ring.as_ref().map(recorded_identity),
+                    stores: JobStores::of(&view.definition),
+                    to: *to,
+                    at,
+                });
+            }
         }
     }
 
@@ -98,6 +112,14 @@ impl BackupReports {
         is_complete
             .then(|| CompleteBackup { began_at: view.created_at, job: definition.job.clone() })
     }
+}
+
+/// Returns `true` if no node of the job's last stage was skipped or has failed.
+fn is_last_stage_done(view: &JobView) -> bool {
+    let stage = view.job.stages().last();
+    view.job.nodes().iter().all(|(node, run)| {
+        run.phase == NodePhase::Done || stage.is_some_and(|stage| !stage.nodes.contains_key(node))
+    })
 }
 
 /// Returns the identity in a record.

@@ -181,6 +181,16 @@ impl ClusterHistory {
         self.backups.last_loss().filter(|_| self.last_backup.is_none())
     }
 
+    /// Returns when a job last began to read all of a backup in these stores, and found no damage.
+    pub fn backup_verified_at(&self, began_at: u64, stores: &JobStores) -> Option<u64> {
+        self.backups.verified_at(began_at, stores)
+    }
+
+    /// Returns `true` if a job has found this backup damaged. A read-only store cannot mark it.
+    pub fn is_backup_damaged(&self, began_at: u64, stores: &JobStores) -> bool {
+        self.backups.is_damaged_in(began_at, stores)
+    }
+
     /// Returns `true` if a complete backup was found damaged, and is not purged.
     pub fn has_damaged_backup(&self) -> bool {
         self.backups.has_damaged()
@@ -193,6 +203,41 @@ impl ClusterHistory {
             let mut backups = drill.damaged_backups.iter().chain(&drill.backup);
             backups.any(|at| self.backups.is_stored_in(*at, &drill.stores))
         })
+    }
+
+    /// Returns the latest time that the history holds.
+    pub fn newest_time(&self) -> u64 {
+        let times = [
+            self.watched_since.max(self.tables_read_at),
+            self.tables.values().flat_map(BTreeMap::values).map(|table| table.created_at).max(),
+            self.last_backup.as_ref().map(|backup| backup.began_at),
+            self.backups.newest_time(),
+            self.drills.last.as_ref().map(|drill| drill.ended_at),
+            self.repairs.values().map(KeyspaceSummary::newest).max(),
+            self.cycles.newest_time(),
+            self.restores.values().copied().max(),
+        ];
+        times.into_iter().flatten().max().unwrap_or(0)
+    }
+
+    /// Corrects the times after `now`, which a wrong clock has given. Successes are forgotten,
+    /// since their age is unknown, and they would hide all later ones. Failures count from `now`.
+    ///
+    /// Returns the keyspaces that still need [`KeyspaceRepairs::forget_after`].
+    pub fn forget_after(&mut self, now: u64) -> Vec<String> {
+        // A table without a repair keeps its age.
+        let ahead_ms = self.newest_time().saturating_sub(now);
+        let tables = self.tables.values_mut().flat_map(BTreeMap::values_mut);
+        let starts = tables.map(|table| &mut table.created_at).chain(&mut self.watched_since);
+        starts.filter(|at| **at > now).for_each(|at| *at = at.saturating_sub(ahead_ms));
+        for at in self.restores.values_mut().chain(&mut self.tables_read_at) {
+            *at = now.min(*at);
+        }
+        self.edit_backups(|backups| backups.forget_after(now));
+        self.drills.forget_after(now);
+        self.cycles.forget_after(now);
+        let ahead = self.repairs.iter().filter(|(_, summary)| summary.newest() > now);
+        ahead.map(|(keyspace, _)| keyspace.clone()).collect()
     }
 
     /// Replaces the summary of a keyspace's repairs, and drops those that no longer matter.

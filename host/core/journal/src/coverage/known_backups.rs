@@ -37,6 +37,8 @@ struct StoredBackup {
     intact_at: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     removed_at: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    verified_at: Option<u64>,
 }
 
 impl StoredBackup {
@@ -96,9 +98,27 @@ impl KnownBackups {
                     BackupChange::Damaged => &mut stored.damaged_at,
                     BackupChange::Intact => &mut stored.intact_at,
                     BackupChange::Removed => &mut stored.removed_at,
+                    BackupChange::Verified => &mut stored.verified_at,
                 };
                 *time = (*time).max(Some(changed.at));
             }
+        }
+    }
+
+    pub(super) fn newest_time(&self) -> Option<u64> {
+        let stored = self.0.values().flat_map(|known| known.stores.values());
+        let changes =
+            stored.filter_map(|one| one.damaged_at.max(one.intact_at).max(one.removed_at));
+        changes.max().max(self.0.keys().next_back().copied())
+    }
+
+    /// Forgets the backups and the good checks after `now`. Later losses count from `now`.
+    pub(super) fn forget_after(&mut self, now: u64) {
+        self.0.retain(|began_at, _| *began_at <= now);
+        for stored in self.0.values_mut().flat_map(|known| known.stores.values_mut()) {
+            stored.intact_at.take_if(|at| *at > now);
+            stored.damaged_at = stored.damaged_at.min(Some(now));
+            stored.removed_at = stored.removed_at.min(Some(now));
         }
     }
 
@@ -122,6 +142,29 @@ impl KnownBackups {
         let JobStores { urls, is_saved } = stores;
         !known.is_removed()
             && (*is_saved || urls.is_empty() || urls.iter().any(|url| !known.is_copy(url)))
+    }
+
+    /// Returns the oldest of the last verifications in these stores; `None` if one of them has had
+    /// none since its last damage.
+    pub(super) fn verified_at(&self, began_at: u64, stores: &JobStores) -> Option<u64> {
+        let times = self.in_stores(began_at, stores).map(|stored| {
+            stored.and_then(|stored| stored.verified_at.filter(|at| Some(*at) > stored.damaged_at))
+        });
+        times.min().flatten()
+    }
+
+    pub(super) fn is_damaged_in(&self, began_at: u64, stores: &JobStores) -> bool {
+        let mut known = self.in_stores(began_at, stores).flatten();
+        known.any(|stored| stored.damaged_at > stored.intact_at.max(stored.verified_at))
+    }
+
+    fn in_stores<'a>(
+        &'a self,
+        began_at: u64,
+        JobStores { urls, .. }: &'a JobStores,
+    ) -> impl Iterator<Item = Option<&'a StoredBackup>> {
+        let urls = urls.iter().map(String::as_str).chain(urls.is_empty().then_some(UNNAMED_STORE));
+        urls.map(move |url| self.0.get(&began_at)?.stores.get(url))
     }
 
     /// Returns `true` if a complete backup is damaged, and was not removed.

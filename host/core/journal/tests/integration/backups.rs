@@ -167,3 +167,20 @@ fn last_backup_is_the_newest_that_can_be_restored() {
     let sample = include_str!("../../../../../tests/golden/unreleased/backup-history.json");
     assert_eq!(serde_json::from_str::<ClusterHistory>(sample).unwrap(), history);
 }
+
+#[test]
+fn verification_holds_for_its_store_until_damage_is_found() {
+    let mut history = ClusterHistory::default();
+    for (store, to, at, expected) in [
+        ("s3://copy", BackupChange::Verified, 8, (None, false)),
+        ("s3://a", BackupChange::Verified, 9, (Some(9), false)),
+        ("s3://a", BackupChange::Damaged, 10, (None, true)),
+        ("s3://a", BackupChange::Verified, 11, (Some(11), false)),
+    ] {
+        history.change_backups(&changed(&[7], store, to, at));
+        let own = &stores("s3://a");
+        let found = (history.backup_verified_at(7, own), history.is_backup_damaged(7, own));
+        assert_eq!(found, expected, "at {at}");
+    }
+    assert_eq!(history.backup_verified_at(7, &stores("dc1=s3://a,dc2=s3://b")), None);
+}

@@ -1,6 +1,6 @@
 //! The last good backup of a ring survives damage, other rings and purges.
 use crate::{released::GOLDEN, site::Site};
-use quorate_sdk::{BackupChange, BackupReport, testing::BEGIN_OF_2026};
+use quorate_sdk::{BackupChange, BackupReport, ListedState, testing::BEGIN_OF_2026};
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -54,6 +54,28 @@ fn damage_marks_every_backup_with_the_file() {
     site.sh("echo >>store/test/backups/backup-4/nodes.json");
     site.backups("verify", json!({"quick": true})).unwrap_err();
     assert_eq!(site.complete_tags(), ["backup-1", "backup-2"]);
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn host_learns_of_the_list_and_of_full_verifications() {
+    let site = Site::new();
+    site.backup("1", json!({})).unwrap();
+    site.backups("verify", json!({"quick": true})).unwrap();
+    assert!(reported(&site, BackupChange::Verified).is_empty());
+    site.backups("verify", json!({})).unwrap();
+    assert_eq!(reported(&site, BackupChange::Verified), [1].into());
+
+    site.backups("pin", json!({"tag": "backup-1"})).unwrap();
+    site.sh("rm reports");
+    let (node, args) = site.node("job", "preview", &json!({"action": "list"}));
+    command_backups::run(&node, &args).unwrap();
+    let report: BackupReport = serde_json::from_str(&site.read("reports").unwrap()).unwrap();
+    let BackupReport::Listed { backups } = report else { panic!("{report:?}") };
+    let facts = backups.iter().map(|it| (&*it.tag, it.created_ms, it.state, it.pinned));
+    let expected = ("backup-1", BEGIN_OF_2026 + 1, ListedState::Complete, true);
+    assert_eq!(Vec::from_iter(facts), [expected]);
+    assert!(backups[0].bytes > Some(0) && !backups[0].other_ring);
 }
 
 #[test]
