@@ -40,7 +40,8 @@ pub mod wishes;
 
 pub use action::{FinishedExtra, OnLost, Outcome};
 pub use backups::{
-    BackupChange, BackupContext, BackupReport, DrillResult, JobState, RingRecord, RingRecordMember,
+    BackupChange, BackupContext, BackupReport, DrillResult, JobState, ListedBackup, ListedState,
+    RingRecord, RingRecordMember,
 };
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
 pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};

@@ -16,6 +16,8 @@ use std::collections::BTreeSet;
 
 /// The most nodes that read from the store at one time, unless `--bandwidth` limits each.
 const MAX_CONCURRENCY: u32 = 8;
+/// The stage in which a dry run of `list` reports the backups to the host.
+const PREVIEW_STAGE: &str = "preview";
 
 /// Returns the manifest of `backups`.
 pub fn manifest() -> Manifest {
@@ -23,6 +25,7 @@ pub fn manifest() -> Manifest {
     Manifest {
         arguments: options::arguments(),
         dc_parallel: true,
+        dry_run_stages: vec![PREVIEW_STAGE.into()],
         optional_ring: true,
         report: true,
         permissions: vec![Permission::ReportBackups, Permission::RemoteSecrets],
@@ -118,6 +121,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     let mut stages = match &options.action {
         // A drill has a single run, which chooses the backup itself.
         Action::Drill => return Ok(PlanDocument { stages: vec![drill::stage(context)?] }),
+        Action::List if context.dry_run => vec![on_one(PREVIEW_STAGE, "Read the store")],
         Action::List => vec![on_one("list", "List the backups")],
         Action::Show { .. } => vec![on_one("show", "Describe the backup")],
         Action::Verify { .. } => vec![on_all("verify", "Read the backup's files from the store")],
@@ -174,6 +178,7 @@ fn dispatch<H: Host + Script + Files + Nodetool + Backups + Results>(
         }
         _ if is_choosing => store.choose_latest_of_label(options.label),
         Action::Drill => drill::run(store, args),
+        Action::List if node.context().stage == PREVIEW_STAGE => report::preview(&store, &options),
         Action::List => report::list(&store, &options),
         Action::Pin(tag) => report::pin(&store, tag, true, options.is_json),
         Action::Unpin(tag) => report::pin(&store, tag, false, options.is_json),
