@@ -11,7 +11,7 @@ const RULES: [(&str, &[&str]); 35] = [
     ("journal", &["contract", "ring", "schedule", "spec"]),
     ("views", &["journal", "ring", "schedule"]),
     ("ports", &["contract", "journal", "ring", "schedule"]),
-    ("fleet", &["contract", "ring", "schedule", "spec"]),
+    ("fleet", &["contract", "journal", "ring", "schedule", "spec"]),
     ("rest", &["fleet", "spec", "views"]),
     ("runner", &["contract", "journal", "ports", "ring", "schedule", "views"]),
     ("nodetool", &["ports", "ring"]),

@@ -4,6 +4,7 @@ mod gc_grace_refusal;
 pub(crate) mod lease_check;
 pub(crate) mod measure_downtime;
 pub(crate) mod open_file_limit;
+mod purge_clock;
 mod returning_nodes;
 pub(crate) mod unchecked_joins;
 
@@ -32,6 +33,8 @@ use std::{
 const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
 /// One node's broken nodetool must fail only that node's run, so further nodes are tried.
 const MAX_NODETOOL_SAMPLES: usize = 3;
+/// The number of nodes whose clocks are read before backups are removed.
+const MAX_CLOCK_SAMPLES: usize = 3;
 
 /// Returns this machine's boot id, if it has one.
 fn local_boot_id() -> Option<String> {
@@ -195,6 +198,12 @@ impl PreflightContext<'_> {
             self.check_shells(created, &nodes, nodetool_nodes, service)
         );
         warnings.extend(sampled.and(shell_warnings)?);
+        if created.policy.stages.iter().any(|stage| stage.planned.removes_backups) {
+            let samples = nodes.difference(&down).take(MAX_CLOCK_SAMPLES).copied().collect();
+            let report = self.probe_nodes(&samples, BTreeSet::new(), false, None).await?;
+            let probes = report.nodes.iter().filter_map(|checked| checked.probe.as_ref().ok());
+            purge_clock::check(probes.filter_map(|probe| probe.clock_skew))?;
+        }
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);
             warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);

@@ -15,7 +15,11 @@
 //! pool's clusters, and sends requests there.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod alarms;
 mod api;
+mod audit;
+mod backup;
+mod clock;
 mod dashboard;
 mod files;
 mod http;
@@ -24,18 +28,32 @@ mod live;
 mod metrics;
 mod monitors;
 mod notifications;
+mod older_servers;
 mod options;
 mod peers;
 mod problem;
 mod requests;
 mod runs;
+mod self_checks;
 mod server;
+mod sign_on;
 mod state;
 mod store;
+mod supervisor;
 
+pub use backup::{
+    create::{BackupManifest, BackupReport, ServerSite},
+    location::BackupLocation,
+    options::{BackupKey, BackupRequest, BackupSchedule},
+    restore::{RestoreReport, restore_server},
+};
+pub use http::proxies::TrustedProxy;
+pub use older_servers::wait_for_older_servers;
 pub use options::{CommandSource, LogSink, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 pub use server::Server;
+pub use sign_on::SignOn;
 pub use store::{
     digest::{chain_hash, sha256_hex},
     migrate::{Migration, check_is_not_migrated, migrate},
+    search::parse_audit_time,
 };

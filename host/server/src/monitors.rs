@@ -1,6 +1,8 @@
 //! The loops that watch the clusters, and record what they find.
+pub(crate) mod clock;
 pub(crate) mod coverage;
 pub(crate) mod healing;
 pub(crate) mod health;
 mod maintenance;
 pub(crate) mod placement;
+pub(crate) mod sign_on;

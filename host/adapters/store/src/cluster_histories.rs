@@ -1,6 +1,6 @@
 //! The store's interface to the histories of clusters, which outlive their jobs.
 use crate::{
-    history_rows::{edit, find},
+    history_rows::{edit, find, forget_after},
     journal_records::add_to_histories,
     journal_store::SqliteStore,
 };
@@ -24,6 +24,9 @@ pub trait HistoryStore: Send + Sync {
     /// Changes or creates the history of the cluster with this ring, and returns it.
     fn edit_history(&self, ring: RingIdentity, how: HistoryEdit)
     -> StoreFuture<'_, ClusterHistory>;
+
+    /// Applies [`ClusterHistory::forget_after`] to a history and its repairs, and returns it.
+    fn forget_after(&self, ring: RingIdentity, now: u64) -> StoreFuture<'_, ClusterHistory>;
 }
 
 impl HistoryStore for SqliteStore {
@@ -48,6 +51,14 @@ impl HistoryStore for SqliteStore {
         let path = self.path.clone();
         self.pool.write(move |connection| {
             edit(&mut SqliteConnection(connection, &path), ring, &how).map_err(StoreError::from)
+        })
+    }
+
+    fn forget_after(&self, ring: RingIdentity, now: u64) -> StoreFuture<'_, ClusterHistory> {
+        let path = self.path.clone();
+        self.pool.write(move |connection| {
+            forget_after(&mut SqliteConnection(connection, &path), ring, now)
+                .map_err(StoreError::from)
         })
     }
 }

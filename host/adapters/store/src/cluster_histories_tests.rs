@@ -89,6 +89,28 @@ async fn repairs_and_backups_outlive_their_jobs() {
 }
 
 #[tokio::test]
+async fn successes_from_the_future_are_forgotten_for_good() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    let report = json!({"event": "drill", "tag": "nightly", "node": "n1"});
+    let report = serde_json::from_value(report).unwrap();
+    let drill = [vec![Record::BackupReported { node: NodeId(0), report }], completed_steps()];
+    add_job(&store, ("first", "repair"), &ring, vec![repaired(40, 0, 9), repaired(90, 9, 0)]).await;
+    add_job(&store, ("second", "backup"), &ring, completed_steps()).await;
+    add_job(&store, ("third", "drill"), &ring, drill.concat()).await;
+    store.update_histories().await.unwrap();
+    let before = history(&store, &ring).await;
+    assert!(before.last_backup.is_some() && before.drills.last_passed.is_some());
+
+    assert_eq!(store.forget_after(ring.identity(), 50).await.unwrap().newest_time(), 40);
+    let after = history(&store, &ring).await;
+    assert_eq!((after.last_backup, after.drills.last_passed), (None, None));
+    assert_eq!(repaired_at(&store, &ring).await, None);
+    add_job(&store, ("fourth", "repair"), &ring, vec![repaired(60, 9, 0)]).await;
+    store.update_histories().await.unwrap();
+    assert_eq!(repaired_at(&store, &ring).await, Some(40));
+}
+
+#[tokio::test]
 async fn reports_reach_the_ring_of_the_backup_at_once() {
     let ((_directory, store), own, other) = (open(), ring(["a", "b"]), ring(["x", "y"]));
     let report = |report| {

@@ -92,6 +92,24 @@ pub(crate) fn edit(
     }
 }
 
+/// Corrects the times after `now` in the history of the cluster with this ring, and returns it.
+pub(crate) fn forget_after(
+    database: &mut dyn Connection,
+    ring: RingIdentity,
+    now: u64,
+) -> Result<ClusterHistory, HistoryError> {
+    let rings = [ring];
+    loop {
+        let mut change = HistoryChange::begin(database, &rings)?;
+        for keyspace in change.history.forget_after(now) {
+            change.repairs_of(database, &keyspace)?.forget_after(now);
+        }
+        if let Some(history) = change.commit(database, None)? {
+            return Ok(history);
+        }
+    }
+}
+
 /// A change of one history that is not written yet.
 pub(crate) struct HistoryChange<'a> {
     rings: &'a [RingIdentity],

@@ -6,7 +6,21 @@ use crate::{
     schedule::Schedule,
 };
 use quorate_contract::CommandRole;
+use quorate_journal::coverage::{ClusterHistory, RepairState, TableStatus};
 use quorate_spec::CommandRoles;
+use std::collections::BTreeSet;
+
+impl RepairAlarm {
+    /// Returns the alarm for a cluster with these tables.
+    pub fn for_tables(tables: &[TableStatus]) -> Self {
+        let keyspaces = |state| -> BTreeSet<String> {
+            let late = tables.iter().filter(|table| table.state == state);
+            late.map(|table| table.keyspace.clone()).collect()
+        };
+        let overdue = keyspaces(RepairState::Overdue);
+        Self { due: &keyspaces(RepairState::Due) - &overdue, overdue }
+    }
+}
 
 /// Returns `true` if the schedule backs up all keyspaces on all nodes of the cluster.
 fn makes_complete_backups(schedule: &Schedule, cluster: &Cluster) -> bool {
@@ -44,6 +58,14 @@ impl Fleet {
     pub fn backup_deadline(&self, cluster: &Cluster, last_backup: Option<u64>) -> Option<u64> {
         let own = self.schedules.values().filter(|it| makes_complete_backups(it, cluster));
         own.filter_map(|schedule| deadline_of(schedule, last_backup)).min()
+    }
+
+    /// Like [`Self::backup_deadline`], for a cluster with this history.
+    pub fn backup_deadline_in(&self, cluster: &Cluster, history: &ClusterHistory) -> Option<u64> {
+        let last_backup = history.last_backup.as_ref().map(|backup| backup.began_at);
+        // A cluster that has lost all of its backups cannot wait for the schedule's second slot.
+        let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);
+        self.backup_deadline(cluster, last_backup).map(|at| at.min(lost_at))
     }
 
     /// Like [`Self::backup_deadline`], for the last restore drill that passed.

@@ -1,12 +1,16 @@
 //! The state of a server: a fold over its records.
 use crate::{
     check_in::record::CheckIns,
+    clock::ClockHistory,
     cluster::{Cluster, ClusterNode, ring_identity},
     healing::state::Healing,
+    lifecycle::state::Template,
     login::Logins,
+    people::People,
     pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool},
     record::Record,
     refusal::Refusal,
+    restoration_state::Restoration,
     schedule::Schedule,
     task::{Phase, Task, TaskChange, TaskResult},
     token::Token,
@@ -37,6 +41,8 @@ impl TaskNumbers {
 }
 
 /// Clusters, unfinished tasks, schedules and tokens. Ended tasks are only in the store.
+///
+/// [`Record::Archived`] stores its JSON for good, so each new member needs a default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fleet {
     /// The clusters, by name.
@@ -49,6 +55,9 @@ pub struct Fleet {
     pub tokens: BTreeMap<String, Token>,
     #[serde(default)]
     logins: Logins,
+    /// The people who use single sign-on, and their logins.
+    #[serde(default)]
+    pub people: People,
     /// The pools that have had a leader or have been blind, by name.
     #[serde(default)]
     pub pools: BTreeMap<String, Pool>,
@@ -61,6 +70,11 @@ pub struct Fleet {
     /// The time at which the database was last found to have lost records.
     #[serde(default)]
     pub rolled_back_at: Option<u64>,
+    #[serde(default)]
+    pub(crate) restoration: Option<Restoration>,
+    /// The time of the first start of a server. It names the series of the server's backups.
+    #[serde(default)]
+    pub first_started_at: Option<u64>,
     /// The time of the latest start of a server.
     #[serde(default)]
     pub(crate) started_at: u64,
@@ -70,14 +84,31 @@ pub struct Fleet {
     /// The join tokens, and the machines that have checked in.
     #[serde(default)]
     pub check_ins: CheckIns,
+    /// The templates for new clusters, by name.
+    #[serde(default)]
+    pub templates: BTreeMap<String, Template>,
+    /// The names and settings of the clusters that tasks have deleted.
+    #[serde(default)]
+    pub deleted_clusters: BTreeMap<String, Cluster>,
+    /// The latest time of a record, and the clock's jumps.
+    #[serde(default)]
+    pub clock: ClockHistory,
+    /// The number of the last archived entry of the journal; 0 if there is none.
+    #[serde(default)]
+    pub archived_until: u64,
     last_task_number: u64,
-    last_version: u64,
+    pub(crate) last_version: u64,
 }
 
 impl Fleet {
     /// Restores what a snapshot leaves out. Call it after deserializing one.
     pub fn restore(&mut self) {
         self.schedules.values_mut().for_each(|it| it.set_handled_until(it.handled_until));
+    }
+
+    /// Returns the restore that suspends the server; `None` if there is none, or it was reviewed.
+    pub fn unreviewed_restore(&self) -> Option<&Restoration> {
+        self.restoration.as_ref().filter(|restore| !restore.is_reviewed)
     }
 
     pub(crate) fn task_numbers(&self) -> TaskNumbers {
@@ -87,12 +118,18 @@ impl Fleet {
     /// Returns `true` if the caller may see the tasks and events of a cluster. A token without
     /// labels also sees those of removed clusters.
     pub fn may_see_cluster(&self, caller: &Token, name: &str) -> bool {
-        caller.labels.is_empty() || self.cluster_for(caller, name).is_ok()
+        caller.labels.is_empty()
+            || self
+                .clusters
+                .get(name)
+                .or(self.deleted_clusters.get(name))
+                .is_some_and(|cluster| caller.may_see(cluster))
     }
 
     /// Returns the clusters of a token with labels; `None` if it sees all, even removed ones.
     pub fn scope_of(&self, caller: &Token) -> Option<Vec<String>> {
         let visible = self.clusters.values().filter(|cluster| caller.may_see(cluster));
+        let visible = visible.chain(self.deleted_in_scope(caller));
         (!caller.labels.is_empty()).then(|| visible.map(|it| it.name.clone()).collect())
     }
 
@@ -211,10 +248,12 @@ impl Fleet {
             }
             Record::ClusterRemoved { cluster } => {
                 self.clusters.remove(cluster);
+                self.deleted_clusters.remove(cluster);
                 self.healing.remove_cluster(cluster);
                 self.check_ins.remove_cluster(cluster);
             }
             Record::Healing(record) => self.healing.apply(record, at),
+            Record::Lifecycle(record) => self.apply_lifecycle(record),
             Record::CheckIn(record) => {
                 if let Some(cluster) = self.clusters.get(record.cluster()) {
                     self.check_ins.apply(cluster, record);
@@ -268,6 +307,8 @@ impl Fleet {
             }
             Record::ServerStarted { server, home, .. } => {
                 self.started_at = at;
+                self.first_started_at.get_or_insert(at);
+                self.clock.note_start(at);
                 self.drained.retain(|name| Some(name) != server.as_ref());
                 self.homes.extend(home.clone());
             }
@@ -285,6 +326,30 @@ impl Fleet {
                 if *reason == LeaderEnd::Blind {
                     pool.blind_handover = Some((server.clone(), at));
                 }
+            }
+            Record::ClockJumped(jump) => {
+                if jump.is_back() {
+                    // They would last longer by the size of the jump.
+                    self.logins = Logins::default();
+                }
+                // The record has a time from before the jump.
+                return self.correct_times(*jump);
+            }
+            Record::Restored { copied_at, reviewer } => {
+                self.logins = Logins::default();
+                self.restoration = Some(Restoration {
+                    copied_at: *copied_at,
+                    restored_at: at,
+                    tasks: self.tasks.keys().cloned().collect(),
+                    reviewer: reviewer.clone(),
+                    last_task_number: self.last_task_number,
+                    is_reviewed: false,
+                });
+            }
+            Record::RestoreReviewed { .. } => {
+                self.restoration.iter_mut().for_each(|restore| restore.is_reviewed = true);
+                // A pool without a leader has not skipped its slots yet.
+                self.schedules.values_mut().for_each(|schedule| schedule.unknown_until = at);
             }
             Record::RolledBack { .. } => {
                 self.rolled_back_at = Some(at);
@@ -326,15 +391,19 @@ impl Fleet {
                 self.logins.end_all_of(token);
                 self.tokens.remove(token);
             }
+            Record::Person(record) => self.people.apply(record, at),
             Record::LoggedIn(login) => self.logins.add(login, at),
+            Record::Archived { until, .. } => self.archived_until = *until,
             Record::LoggedOut { digest } => self.logins.end(digest),
             Record::BlobStored { .. }
             | Record::BackupUnscheduled { .. }
+            | Record::RefusedAgain { .. }
             | Record::CqlRequested { .. }
             | Record::StressRequested { .. }
             | Record::StressStopped { .. }
             | Record::Refused { .. } => {}
         }
+        self.clock.note_record(at);
     }
 
     fn set_leader(&mut self, pool: &str, leader: Option<&Leader>, at: u64) -> &mut Pool {
@@ -350,6 +419,10 @@ impl Fleet {
     }
 
     fn change_task(&mut self, id: &str, change: &TaskChange, at: u64) {
+        if let TaskChange::StillDone(_) = change {
+            // Its end has been counted, and is no new success of its schedule.
+            self.tasks.remove(id);
+        }
         let Some(task) = self.tasks.get_mut(id) else { return };
         let earlier_result = task.result;
         task.apply(change, at);

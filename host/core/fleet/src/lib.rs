@@ -13,6 +13,8 @@ mod argument_rules;
 mod check;
 mod check_alarms;
 mod check_in;
+mod clock;
+mod clock_correction;
 mod cluster;
 mod coverage_alarms;
 mod cron_dialect;
@@ -20,7 +22,10 @@ mod dead_nodes;
 mod fleet;
 mod healing;
 mod health;
+mod lifecycle;
 mod login;
+mod long_waits;
+mod people;
 mod pool_state;
 mod pools;
 mod queue;
@@ -29,27 +34,31 @@ mod refusal;
 mod repair_schedules;
 mod request;
 mod request_from_spec;
+mod restoration;
+mod restoration_state;
 mod rollback;
+mod room;
 mod run_outcome;
 mod schedule;
 mod scheduled_defaults;
+mod sign_on;
 mod slots;
 mod task;
 mod task_control;
 mod timing;
 mod token;
+mod token_work;
 mod weakening;
 
 pub use approvals::loosens;
-pub use argument_rules::{
-    BlobReference, check_digest, check_runs_on_server, needs_shell, takes_file,
-};
+pub use argument_rules::{BlobReference, check_digest, needs_shell, takes_file};
 pub use check::{CheckAlarm, CheckAlarmChange, JobFindings};
 pub use check_in::{
     admission::{MachineCredentials, join_token_exists},
     machine::{JoinToken, KeyUse, Machine, MachineReport, MachineRole},
     record::{CheckInRecord, CheckIns, ClusterMachines, Placement},
 };
+pub use clock::{CLOCK_TOLERANCE_MS, ClockHistory, ClockJump, ClockProblem, is_from_the_future};
 pub use cluster::{
     Cluster, ClusterNode, RepairAlarm, Suspension, check_remote_settings, resolve_paths,
 };
@@ -64,18 +73,29 @@ pub use healing::{
     state::Healing,
 };
 pub use health::{NodeHealth, ProbeHistory};
+pub use lifecycle::{
+    creation::{CreationRequest, check_plain_values, name_taken},
+    deletion::check_keeps_cluster,
+    progress::ClusterOutcome,
+    state::{CLUSTER_STATES, ClusterLife, Creation, LifecycleRecord, Template, TemplateSpec},
+};
 pub use login::Login;
+pub use long_waits::LongWaits;
+pub use people::{Identity, LoginKind, People, PersonLogin, PersonRecord, parse_person};
 pub use pool_state::{DEFAULT_POOL, Instance, Leader, LeaderEnd, Pool, pool_of};
 pub use queue::{Verdict, WaitReason};
 pub use record::{Record, SlotOutcome};
 pub use refusal::{Refusal, RefusalKind};
 pub use repair_schedules::RepairSchedules;
 pub use request::{ArgumentInput, ContinueOptions, NAME_PATTERN, TaskRequest};
+pub use restoration_state::Restoration;
 pub use run_outcome::{JobReport, RefusalCause, RunOutcome, StopReason};
 pub use schedule::{Overlap, Schedule, ScheduleSpec};
 pub use task::{
     Approval, Deferral, Halt, Needs, Phase, TASK_STATES, Task, TaskChange, TaskError, TaskResult,
+    WorkKind,
 };
 pub use task_control::Submission;
 pub use timing::{Timing, parse_period};
-pub use token::{Role, Token, check_name};
+pub use token::{Group, Owner, Role, Token, check_name, person_of};
+pub use token_work::{TokenWork, is_author};

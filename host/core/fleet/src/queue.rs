@@ -2,15 +2,16 @@
 //!
 //! A cluster runs one disruptive task at a time, and a few others beside it, in the order of their
 //! arrival. A task that cannot begin keeps its place, and later ones pass it. A task for a dead
-//! node may begin beside the disruptive one.
+//! node may begin beside the disruptive one. A backup never waits for the end of a repair.
 use crate::{
     cluster::{Cluster, Suspension},
     dead_nodes::{has_known_targets, is_for_dead_node},
     fleet::{Fleet, Limits},
     pool_state::Instance,
     record::Record,
+    room::Room,
     run_outcome::MAX_RECOVERY_DELAY_MS,
-    task::{Approval, Deferral, Phase, Task, TaskChange},
+    task::{Approval, Deferral, Phase, Task, TaskChange, WorkKind},
 };
 use quorate_schedule::Windows;
 use quorate_spec::WINDOW_SETTINGS;
@@ -38,7 +39,7 @@ pub enum WaitReason<'a> {
     BlockedBy(&'a str),
     /// The cluster runs its maximum number of light tasks.
     ClusterBusy,
-    /// The server runs its maximum number of tasks.
+    /// The server runs its maximum number of tasks, or of repairs.
     ServerBusy,
     /// No server leads this pool.
     NoLeader(String),
@@ -128,9 +129,13 @@ fn is_taking_lock(task: &Task) -> bool {
     }
 }
 
-/// Returns `true` if the task begins even while the server runs its maximum number of tasks.
-fn needs_no_room(cluster: &Cluster, task: &Task) -> bool {
-    task.is_interrupted || is_for_dead_node(cluster, task)
+fn is_backup(task: &Task) -> bool {
+    task.needs.kind == WorkKind::Backup
+}
+
+/// Returns `true` if the task makes way for a backup that needs the cluster lock.
+fn yields_to_backup(task: &Task) -> bool {
+    task.needs.kind == WorkKind::Repair && task.needs.is_disruptive && !task.is_front()
 }
 
 /// Decides about the unfinished tasks of one cluster, and returns them in queue order.
@@ -145,6 +150,13 @@ fn judge<'a>(
     let holder = disruptive().find(|task| task.holds_queue && !is_active(task));
     let mut next = active;
     let mut light = tasks.iter().filter(|it| is_active_and_light(it)).count();
+    let mut has_backup = tasks.iter().any(|task| is_active_and_light(task) && is_backup(task));
+    let locking_backup = disruptive().find(|task| {
+        is_backup(task)
+            && holder.is_none()
+            && task.phase == Phase::Waiting
+            && own_reason(cluster, task, now).is_none()
+    });
     let mut overtaker = None;
     let mut is_lock_wanted = disruptive().any(is_taking_lock);
     let mut verdicts = Vec::new();
@@ -169,7 +181,9 @@ fn judge<'a>(
                 }
                 None if !task.needs.is_disruptive => {
                     light += 1;
-                    match light <= MAX_LIGHT_TASKS {
+                    let is_only_backup = is_backup(task) && !has_backup;
+                    has_backup |= is_only_backup;
+                    match light <= MAX_LIGHT_TASKS || is_only_backup {
                         true => Verdict::Start,
                         false => Verdict::Wait(WaitReason::ClusterBusy),
                     }
@@ -179,7 +193,7 @@ fn judge<'a>(
                         overtaker.get_or_insert(task);
                     }
                     let passes = !is_lock_wanted && is_for_dead_node(cluster, task);
-                    match (next, holder) {
+                    match (next.or(locking_backup.filter(|_| yields_to_backup(task))), holder) {
                         (Some(other), _) if !passes => Verdict::Wait(WaitReason::Behind(&other.id)),
                         (_, Some(other)) if !passes || !has_known_targets(cluster, task) => {
                             Verdict::Wait(WaitReason::BlockedBy(&other.id))
@@ -196,6 +210,7 @@ fn judge<'a>(
         verdicts.push((task, verdict));
     }
     for (task, verdict) in &mut verdicts {
+        let overtaker = overtaker.or(locking_backup.filter(|_| yields_to_backup(task)));
         if let (Verdict::Run, true, Some(first)) = (&*verdict, task.needs.is_disruptive, overtaker)
         {
             *verdict = Verdict::Park(WaitReason::Behind(&first.id));
@@ -224,9 +239,20 @@ impl WaitReason<'_> {
 }
 
 impl Fleet {
-    fn running_count(&self, instance: Option<Instance>) -> usize {
+    fn room(&self, instance: Option<Instance>, limit: usize) -> Room {
         let is_own = |task: &&Task| is_active(task) && self.leads_cluster(instance, &task.cluster);
-        self.tasks.values().filter(is_own).count()
+        let mut room = Room::new(limit);
+        self.tasks.values().filter(is_own).for_each(|task| room.add(task));
+        room
+    }
+
+    /// Returns `true` if the server has room for the task, or the task is too urgent to need any.
+    fn has_room_for(&self, task: &Task, room: &Room) -> bool {
+        room.admits(task)
+            || task.is_interrupted
+            || task.is_front()
+            || self.healing.finding_of_task(&task.id).is_some()
+            || is_for_dead_node(&self.clusters[&task.cluster], task)
     }
 
     /// Returns a cluster's unfinished tasks in queue order, each with the decision about it.
@@ -239,13 +265,15 @@ impl Fleet {
             for (_, verdict) in verdicts.iter_mut().filter(|(_, it)| *it == Verdict::Start) {
                 *verdict = Verdict::Wait(WaitReason::NoLeader(cluster.pool()));
             }
-        } else if !verdicts.is_empty() && self.running_count(leader) >= limits.max_running {
+        } else if !verdicts.is_empty() {
+            let room = self.room(leader, limits.max_running);
             // The light tasks that would fill the cluster do not begin either.
             let light = verdicts.iter().filter(|(task, _)| is_active_and_light(task)).count();
             for (task, verdict) in &mut verdicts {
-                if *verdict == Verdict::Start && !needs_no_room(cluster, task)
-                    || *verdict == Verdict::Wait(WaitReason::ClusterBusy) && light < MAX_LIGHT_TASKS
-                {
+                let is_next = *verdict == Verdict::Start
+                    || *verdict == Verdict::Wait(WaitReason::ClusterBusy)
+                        && light < MAX_LIGHT_TASKS;
+                if is_next && !self.has_room_for(task, &room) {
                     *verdict = Verdict::Wait(WaitReason::ServerBusy);
                 }
             }
@@ -274,10 +302,13 @@ impl Fleet {
 
     /// Returns the records that start and park tasks now.
     pub fn advance_queues(&self, now: u64, limits: &Limits) -> Vec<Record> {
+        if self.unreviewed_restore().is_some() {
+            return Vec::new();
+        }
         let mut verdicts = self.all_queues(now);
         verdicts.retain(|(task, _)| self.leads_cluster(limits.instance, &task.cluster));
         verdicts.sort_by_key(|(task, _)| task.position);
-        let mut room = limits.max_running.saturating_sub(self.running_count(limits.instance));
+        let mut room = self.room(limits.instance, limits.max_running);
         let mut records = Vec::new();
         for (task, verdict) in verdicts {
             let mut park = |reason: Option<WaitReason<'_>>| {
@@ -292,10 +323,8 @@ impl Fleet {
                     park(pause_reason(&self.clusters[&task.cluster], &as_running, now));
                     records.push(Record::task(task, TaskChange::Started));
                 }
-                Verdict::Start
-                    if room > 0 || needs_no_room(&self.clusters[&task.cluster], task) =>
-                {
-                    room = room.saturating_sub(1);
+                Verdict::Start if self.has_room_for(task, &room) => {
+                    room.add(task);
                     records.push(Record::task(task, TaskChange::Started));
                 }
                 Verdict::Park(reason) => park(Some(reason)),

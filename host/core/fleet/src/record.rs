@@ -2,10 +2,13 @@
 use crate::{
     check::{CheckAlarm, CheckAlarmChange},
     check_in::record::CheckInRecord,
+    clock::ClockJump,
     cluster::{ClusterNode, RepairAlarm, Suspension},
     healing::finding::HealingRecord,
     health::NodeHealth,
+    lifecycle::state::LifecycleRecord,
     login::Login,
+    people::PersonRecord,
     pool_state::{Leader, LeaderEnd},
     schedule::Schedule,
     task::{Task, TaskChange},
@@ -69,6 +72,12 @@ pub enum Record {
     /// The database has gone back to an older copy. The records up to number `lost` are missing.
     /// It is 0 if only jobs have lost records.
     RolledBack { lost: u64 },
+    /// The server was restored from its backup. Only the token `reviewer` works until the review.
+    Restored { copied_at: u64, reviewer: String },
+    /// An admin has reviewed the restored server, which works again.
+    RestoreReviewed { copied_at: u64 },
+    /// The clock has jumped, so the stored times are corrected.
+    ClockJumped(ClockJump),
     /// A cluster was added or changed.
     ClusterSaved { cluster: String, spec: ClusterSpec, version: u64 },
     /// A cluster was removed.
@@ -120,6 +129,8 @@ pub enum Record {
     },
     /// A finding or the breaker has changed.
     Healing(HealingRecord),
+    /// A template has changed, or a cluster is created or deleted.
+    Lifecycle(LifecycleRecord),
     /// A join token or a machine has changed.
     CheckIn(CheckInRecord),
     /// A token was created.
@@ -130,6 +141,13 @@ pub enum Record {
     LoggedIn(Login),
     /// A browser has logged out. `digest` is its login's.
     LoggedOut { digest: String },
+    /// A person has logged in or out by single sign-on.
+    Person(PersonRecord),
+    /// The entries up to number `until`, which has this hash, have left the journal. `state` is
+    /// the fleet after them, as JSON. A fold begins with it.
+    Archived { until: u64, hash: String, state: String },
+    /// Further requests were refused for one cause. `examples` names the first different ones.
+    RefusedAgain { code: String, count: u64, since: u64, examples: Vec<String> },
     /// A file was uploaded.
     BlobStored { digest: String, bytes: u64 },
     /// CQL statements are about to run. They are stored without their passwords.
@@ -171,6 +189,7 @@ impl Record {
             | Self::BackupUnscheduled { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),
             Self::Healing(record) => record.cluster(),
+            Self::Lifecycle(record) => record.cluster(),
             Self::CheckIn(record) => Some(record.cluster()),
             Self::TaskQueued(task) => Some(&task.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),
@@ -179,11 +198,17 @@ impl Record {
             | Self::LeaderElected { .. }
             | Self::LeaderEnded { .. }
             | Self::RolledBack { .. }
+            | Self::Restored { .. }
+            | Self::RestoreReviewed { .. }
+            | Self::ClockJumped(_)
             | Self::Blind { .. }
             | Self::TokenCreated(_)
             | Self::TokenRevoked { .. }
             | Self::LoggedIn(_)
+            | Self::Person(_)
             | Self::LoggedOut { .. }
+            | Self::Archived { .. }
+            | Self::RefusedAgain { .. }
             | Self::BlobStored { .. }
             | Self::Refused { .. } => None,
         }

@@ -166,14 +166,14 @@ fn changes(task: &Task, outcome: RunOutcome, now: u64) -> Vec<TaskChange> {
         // `finish_try` queues the task again.
         (RunOutcome::NewRisks(_), None) => Vec::new(),
         (RunOutcome::Refused(..) | RunOutcome::NewRisks(_), Some(halt)) => {
-            vec![TaskChange::ended(halt.result(), None)]
+            vec![task.end_without_run(halt.result(), None)]
         }
         (RunOutcome::Refused(cause, error), None) => {
             vec![match (cause, RETRY_DELAYS_MS.get(tries).filter(|_| !task.fails_fast)) {
                 (RefusalCause::Locked, _) => defer(LEASE_DELAY_MS, true, false, error),
                 (RefusalCause::Temporary, Some(delay)) => defer(*delay, false, false, error),
                 (RefusalCause::Invalid, _) | (RefusalCause::Temporary, None) => {
-                    TaskChange::ended(TaskResult::Failed, Some(error))
+                    task.end_without_run(TaskResult::Failed, Some(error))
                 }
             }]
         }

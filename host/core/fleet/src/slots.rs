@@ -5,7 +5,7 @@ use crate::{
     record::{Record, SlotOutcome},
     refusal::Refusal,
     schedule::{Overlap, Schedule, ScheduleSpec},
-    task::{Needs, Phase, Task},
+    task::{Needs, Phase, Task, WorkKind},
     token::{Role, Token, check_name},
 };
 use quorate_spec::CommandRoles;
@@ -145,7 +145,9 @@ impl Fleet {
         for schedule in self.schedules.values() {
             self.add_slot_records(schedule, now, &mut numbers, &mut records);
             let is_overdue = schedule.deadline_at().is_some_and(|deadline| now >= deadline);
-            if is_overdue != schedule.is_overdue {
+            if is_overdue != schedule.is_overdue
+                && self.clusters.get(&schedule.spec.cluster).is_none_or(|own| own.life.is_ready())
+            {
                 let (cluster, schedule) = (schedule.spec.cluster.clone(), schedule.name.clone());
                 records.push(Record::Overdue { schedule, cluster, is_overdue });
             }
@@ -198,7 +200,10 @@ impl Fleet {
         if spec.paused {
             return Some(SlotOutcome::Paused);
         }
-        if suspension.is_some_and(|suspension| suspension.since <= due) {
+        if suspension.is_some_and(|suspension| suspension.since <= due)
+            || self.unreviewed_restore().is_some()
+            || !self.clusters.get(&spec.cluster)?.life.is_ready()
+        {
             return Some(SlotOutcome::Suspended);
         }
         if now - due > schedule.grace_ms() || due <= schedule.unknown_until {
@@ -228,7 +233,11 @@ fn scheduled_task(schedule: &Schedule, number: u64, now: u64) -> Task {
     let by = format!("schedule:{}", schedule.name);
     // The schedule must own its task even if the clock went back.
     let created_at = now.max(schedule.created_at);
-    let task = Task::new(number, cluster, (request.clone(), schedule.needs), &by, created_at);
+    let mut needs = schedule.needs;
+    if schedule.roles.is_none() {
+        needs.kind = WorkKind::of(&CommandRoles::of_released(&request.command));
+    }
+    let task = Task::new(number, cluster, (request.clone(), needs), &by, created_at);
     let (is_by_admin, scheduled_by) = (schedule.is_by_admin, Some(schedule.by.clone()));
     let spellings = schedule.roles.as_ref().map(|roles| roles.spellings.clone());
     Task { schedule: Some(schedule.name.clone()), spellings, is_by_admin, scheduled_by, ..task }

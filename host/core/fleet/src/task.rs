@@ -1,5 +1,6 @@
 //! A task: a request with a place in a cluster's queue, and the changes that it goes through.
 use crate::request::{ContinueOptions, TaskRequest, is_default};
+use quorate_contract::CommandRole;
 use quorate_schedule::Windows;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -17,6 +18,30 @@ pub const TASK_STATES: [&str; 9] = [
     "cancelled",
 ];
 
+/// The kinds of work that have their own share of a server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WorkKind {
+    /// A repair, which may last days.
+    Repair,
+    /// A backup, which must not wait for days.
+    Backup,
+    /// Any other command.
+    #[default]
+    Other,
+}
+
+impl WorkKind {
+    /// Returns the kind of a command with these roles.
+    pub fn of(roles: &quorate_spec::CommandRoles) -> Self {
+        match (roles.has(CommandRole::Repair), roles.has(CommandRole::Backup)) {
+            (true, _) => Self::Repair,
+            (false, true) => Self::Backup,
+            (false, false) => Self::Other,
+        }
+    }
+}
+
 /// What a task needs of its cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Needs {
@@ -30,6 +55,9 @@ pub struct Needs {
     /// Its command declares that it never changes anything.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_reads: bool,
+    /// The kind of its work.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub kind: WorkKind,
 }
 
 /// The place of a task in its life.
@@ -173,6 +201,8 @@ pub enum TaskChange {
     },
     /// It waits to be continued, with the rest of its `--stop-after`.
     Parked(Option<u32>),
+    /// It was done, and a further run did not begin. Holds the error, unless it was withdrawn.
+    StillDone(Option<TaskError>),
     /// It has ended.
     Ended {
         /// The result.
@@ -249,9 +279,15 @@ pub struct Task {
     /// An admin asked for it, so no risk needs an approval.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_by_admin: bool,
+    /// The people who may have asked for it, if even an admin needs a second person for it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requesters: BTreeSet<String>,
     /// The operator who saved the schedule whose slot made it, and who therefore cannot approve it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub scheduled_by: Option<String>,
+    /// It was requested and approved as the deletion of its cluster.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub deletes_cluster: bool,
     /// Its caller waits for it, so a job that cannot begin fails at once and is not tried again.
     #[serde(default, skip_serializing_if = "is_default")]
     pub fails_fast: bool,
@@ -315,6 +351,9 @@ pub struct Task {
     /// The time of its end.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ended_at: Option<u64>,
+    /// The time at which it was done, if an operator has continued it and no run has ended since.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub was_done_at: Option<u64>,
     /// Its result, once it is blocked or has ended.
     #[serde(default, skip_serializing_if = "is_default")]
     pub result: Option<TaskResult>,
@@ -374,7 +413,9 @@ impl Task {
             approval_changes: 0,
             risks: BTreeSet::new(),
             is_by_admin: false,
+            requesters: BTreeSet::new(),
             scheduled_by: None,
+            deletes_cluster: false,
             fails_fast: false,
             plan_digest: None,
             has_job: false,
@@ -396,6 +437,7 @@ impl Task {
             limited_runs: 0,
             started_at: None,
             ended_at: None,
+            was_done_at: None,
             result: None,
             error: None,
         }
@@ -431,6 +473,18 @@ impl Task {
     /// Returns `true` if it is still in the try that `started` had begun.
     pub fn is_in_try_of(&self, started: &Self) -> bool {
         self.phase == Phase::Running && self.tries == started.tries
+    }
+
+    /// Returns the change that ends it without another run. A task that was done stays done.
+    pub(crate) fn end_without_run(
+        &self,
+        result: TaskResult,
+        error: Option<TaskError>,
+    ) -> TaskChange {
+        match self.was_done_at {
+            Some(_) => TaskChange::StillDone(error),
+            None => TaskChange::ended(result, error),
+        }
     }
 
     /// Applies a change that was recorded at a time.
@@ -475,7 +529,11 @@ impl Task {
                 (self.has_job, self.runs, self.holds_queue) = (true, *runs, *holds_queue);
                 (self.is_interrupted, self.must_finish, self.failed_tries) = (false, false, 0);
                 (self.fails_fast, self.has_failed_recovery) = (false, false);
-                (self.limited_runs, self.held) = (*limited_runs, None);
+                (self.limited_runs, self.held, self.was_done_at) = (*limited_runs, None, None);
+            }
+            TaskChange::StillDone(error) => {
+                let ended_at = self.was_done_at.take().unwrap_or(at);
+                self.apply(&TaskChange::ended(TaskResult::Done, error.clone()), ended_at);
             }
             TaskChange::Parked(stop_after) => {
                 (self.phase, self.is_parked, self.parking) = (Phase::Waiting, true, None);

@@ -90,14 +90,11 @@ impl Fleet {
         revision: Option<u64>,
     ) -> Result<Record, Refusal> {
         self.check_control(caller, task)?;
+        task.check_is_second_person(caller)?;
         match task.pending_approval() {
             None => {
                 let message = format!("task {} is not waiting for an approval", task.id);
                 Err(Refusal::conflict("wrong-state", message, "see `quorate queue`"))
-            }
-            Some(approval) if approval.requested_by == caller.name => {
-                let hint = format!("ask a colleague to run `{}`", task.approve_command());
-                Err(Refusal::forbidden("own-task", "you cannot approve your own request", &hint))
             }
             Some(approval) if revision.unwrap_or(1) != task.revision() => {
                 let message = format!(
@@ -156,7 +153,7 @@ impl Fleet {
     ) -> Result<Vec<Record>, Refusal> {
         self.check_control(caller, task)?;
         let mut changes = vec![TaskChange::Instructed { text, halt: Some(halt) }];
-        let end = TaskChange::ended(halt.result(), None);
+        let end = task.end_without_run(halt.result(), None);
         let is_settled = matches!(task.result, Some(TaskResult::Done | TaskResult::Cancelled));
         match (task.phase, halt) {
             (Phase::Running, _) => {}
@@ -186,6 +183,7 @@ impl Fleet {
         mut options: ContinueOptions,
     ) -> Result<Task, Refusal> {
         self.check_control(caller, task)?;
+        self.check_fits_cluster(task)?;
         let id = &task.id;
         let is_cancelled = task.result == Some(TaskResult::Cancelled);
         match (task.phase, task.result) {
@@ -207,6 +205,9 @@ impl Fleet {
             }
             (Phase::Ended, _) => self.check_room(&task.cluster)?,
             (Phase::Blocked, _) => {}
+        }
+        if !options.reopen {
+            self.check_history_is_known(task)?;
         }
         // An earlier `--reopen` may not have reached the job.
         options.reopen = is_cancelled || task.options.reopen;
@@ -231,7 +232,7 @@ impl Fleet {
         flags.sort();
         flags.dedup();
         let mut task = task.clone();
-        task.ask_for(caller.approval_for(flags), is_further_work);
+        task.ask_to_continue(caller, flags, is_further_work);
         Ok(Task {
             phase: Phase::Waiting,
             position: task.number as i64,
@@ -242,6 +243,7 @@ impl Fleet {
             failed_tries: 0,
             limited_runs: 0,
             ended_at: None,
+            was_done_at: task.ended_at.filter(|_| task.result == Some(TaskResult::Done)),
             result: None,
             error: None,
             ..task

@@ -30,6 +30,14 @@ impl Session {
         Ok(self.database.histories().history(ring).await?)
     }
 
+    /// Corrects the times in a cluster's history that are ahead of the clock, and returns it.
+    ///
+    /// # Errors
+    /// The store cannot be read or written.
+    pub async fn forget_future(&self, ring: RingIdentity) -> Result<ClusterHistory, EngineError> {
+        Ok(self.database.histories().forget_after(ring, self.clock.wall_now()).await?)
+    }
+
     /// Says how long a job will take, if it repairs the whole ring and an earlier one gives a pace.
     pub(super) async fn expected_repair_time(
         &self,

@@ -83,13 +83,13 @@ pub(crate) fn wanted(fleet: &Fleet) -> Vec<String> {
     requests.flat_map(references).map(|blob| blob.digest.to_owned()).collect()
 }
 
-/// Removes the blobs that no task or schedule has needed for 30 days. Blocks.
-pub(crate) fn remove_unused(state: &State) -> io::Result<()> {
+/// Removes the blobs that no task or schedule has needed for 30 days and `margin`. Blocks.
+pub(crate) fn remove_unused(state: &State, margin: Duration) -> io::Result<()> {
     let wanted = wanted(&state.fleet());
     for entry in fs::read_dir(&state.directories.blobs)? {
         let entry = entry?;
         let (path, metadata) = (entry.path(), entry.metadata()?);
-        let age = metadata.modified()?.elapsed().unwrap_or_default();
+        let age = metadata.modified()?.elapsed().unwrap_or_default().saturating_sub(margin);
         match metadata.is_dir() {
             true if wanted.iter().any(|digest| entry.file_name() == digest.as_str()) => {
                 touch(&path)?

@@ -1,6 +1,8 @@
 //! Removes old jobs and uploads every day. Tasks and the audit log stay.
 use super::blobs;
-use crate::{problem::Problem, requests::clients::ServerClient, state::State};
+use crate::{
+    problem::Problem, requests::clients::ServerClient, state::State, supervisor::begin_round,
+};
 use quorate_engine::CleanupRequest;
 use quorate_fleet::{Cluster, Phase, Task};
 use quorate_ports::{JobId, JobPosition, Store};
@@ -18,14 +20,17 @@ pub(crate) async fn run(state: Arc<State>) {
     let keep = state.options.keep_jobs;
     sleep(FIRST_DELAY.min(keep)).await;
     loop {
+        // A round connects to the nodes of each old job, which may take hours.
+        begin_round(2 * INTERVAL);
         if let Err(problem) = remove_old_jobs(&state).await {
             state.log(&format!("cannot remove old jobs: {}", problem.error.text));
         }
         if let Err(problem) = remove_shared_leftovers(&state).await {
             state.log(&format!("cannot remove the files of old jobs: {}", problem.error.text));
         }
-        let shared = state.clone();
-        let removed = tokio::task::spawn_blocking(move || blobs::remove_unused(&shared)).await;
+        let (shared, margin) = (state.clone(), clock_margin(&state));
+        let removed =
+            tokio::task::spawn_blocking(move || blobs::remove_unused(&shared, margin)).await;
         if let Ok(Err(error)) = removed {
             state.log(&format!("cannot remove old uploads: {error}"));
         }
@@ -33,10 +38,17 @@ pub(crate) async fn run(state: Arc<State>) {
     }
 }
 
+/// Returns the time by which a wrong clock may overstate an age. Files have the system's time.
+fn clock_margin(state: &State) -> Duration {
+    let (system, now) = (state.clock.system.wall_now(), state.now());
+    Duration::from_millis(state.fleet().clock.doubtful_ms(now) + system.saturating_sub(now))
+}
+
 /// Removes the jobs of tasks that ended long ago. Other jobs in the store are not the server's.
 async fn remove_old_jobs(state: &Arc<State>) -> Result<(), Problem> {
-    let (store, max_age_ms) = (&state.session.store, state.options.keep_jobs.as_millis() as u64);
-    let oldest_kept = state.now().saturating_sub(max_age_ms);
+    let (store, now) = (&state.session.store, state.now());
+    let max_age_ms = (state.options.keep_jobs + clock_margin(state)).as_millis() as u64;
+    let oldest_kept = now.saturating_sub(max_age_ms);
     let mut has_removed = false;
     // A job that began later has not ended long ago, so its task need not be read.
     let first_kept = JobPosition { created_at: oldest_kept, job: JobId(String::new()) };
@@ -63,7 +75,7 @@ async fn remove_shared_leftovers(state: &State) -> Result<(), Problem> {
     };
     let name = |digest: &String| blobs::shared_file(&state.directories.blobs, digest).name;
     let wanted = blobs::wanted(&state.fleet()).iter().map(name).collect();
-    store.remove_unused_files(wanted, blobs::LIFETIME).await?;
+    store.remove_unused_files(wanted, blobs::LIFETIME + clock_margin(state)).await?;
     for entry in fs::read_dir(home.jobs()).into_iter().flatten().flatten() {
         let job = JobId(entry.file_name().to_string_lossy().into());
         // A directory without a task belongs to the command line.

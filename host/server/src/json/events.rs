@@ -87,6 +87,11 @@ fn changed(id: &str, change: &TaskChange) -> Event {
             let text = reason.as_ref().map(|why| format!("is held: {why}"));
             ("task-held", Webhook, text.unwrap_or_else(|| "is no longer held".into()))
         }
+        TaskChange::StillDone(error) => {
+            details["result"] = json!(TaskResult::Done);
+            let why = error.as_ref().map(|error| format!(": {}", error.text)).unwrap_or_default();
+            ("task-ended", Log, format!("stays done, and was not continued{why}"))
+        }
         TaskChange::Parked(_) => ("task-parked", Log, "is parked".into()),
         TaskChange::Instructed { text, .. } => {
             ("task-instructed", Log, format!("is asked to {text}"))
@@ -199,6 +204,7 @@ impl Event {
         let from_parts = |(name, audience, text, details)| event(name, audience, text, details);
         match record {
             Record::Healing(record) => from_parts(healing_events::healing(record)),
+            Record::Lifecycle(record) => from_parts(super::lifecycle_events::parts(record)),
             Record::CheckIn(record) => from_parts(healing_events::check_in(record)),
             Record::TaskQueued(task) => queued(task),
             Record::TaskChanged { task, change, .. } => changed(task, change),
@@ -221,6 +227,22 @@ impl Event {
                 event("leader-elected", Webhook, text, details)
             }
             Record::LeaderEnded { pool, server, reason } => leader_ended(pool, server, *reason),
+            Record::ClockJumped(jump) => {
+                let (from, to) = (date_time(jump.from), date_time(jump.to));
+                let text = format!("the clock has jumped from {from} to {to} UTC");
+                let details = json!({ "from": timestamp(jump.from), "to": timestamp(jump.to) });
+                event("clock-jumped", Log, text, details)
+            }
+            Record::Restored { copied_at, .. } => {
+                let text = format!(
+                    "the server was restored from its backup of {} UTC, and is suspended",
+                    date_time(*copied_at)
+                );
+                event("server-restored", Webhook, text, json!({ "copied": timestamp(*copied_at) }))
+            }
+            Record::RestoreReviewed { .. } => {
+                plain("restore-reviewed", Webhook, "the restored server is reviewed, and works")
+            }
             Record::RolledBack { lost } => {
                 let what = match lost {
                     0 => "job records".into(),
@@ -311,15 +333,33 @@ impl Event {
             }
             Record::TokenCreated(it) => {
                 let text = format!("token {} is created as {}", it.name, it.role.as_str());
-                plain("token-created", Audit, &text)
+                let owner = it.owner.person.as_ref().map(|person| format!(" for {person}"));
+                plain("token-created", Audit, &(text + &owner.unwrap_or_default()))
             }
             Record::TokenRevoked { token } => {
                 plain("token-revoked", Audit, &format!("token {token} is revoked"))
+            }
+            Record::Person(record) => {
+                let (name, text) = super::person_events::describe(record);
+                plain(name, Audit, &text)
             }
             Record::LoggedIn(it) => {
                 plain("logged-in", Audit, &format!("logged in to the dashboard from {}", it.peer))
             }
             Record::LoggedOut { .. } => plain("logged-out", Audit, "logged out of the dashboard"),
+            Record::Archived { until, hash, .. } => {
+                let text = format!("the audit log is archived up to {until}:{hash}");
+                event("audit-archived", Webhook, text, json!({ "until": until, "hash": hash }))
+            }
+            Record::RefusedAgain { code, count, since, examples } => {
+                let text = format!(
+                    "refused {} since {} UTC: {code}, such as {}",
+                    counted(*count as usize, "more request"),
+                    date_time(*since),
+                    examples.join(", ")
+                );
+                event("refused", Audit, text, json!({ "count": count, "since": timestamp(*since) }))
+            }
             Record::BlobStored { digest, bytes } => {
                 plain("blob-stored", Audit, &format!("blob {digest} of {bytes} bytes is stored"))
             }

@@ -53,7 +53,11 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> rest::Reason {
         ),
         WaitReason::ClusterBusy => "four other tasks are running on this cluster".into(),
         WaitReason::NoLeader(pool) => format!("no server leads pool {pool}"),
-        WaitReason::ServerBusy => "the server is running its maximum number of tasks".into(),
+        WaitReason::ServerBusy => format!(
+            "the server is running its maximum number of tasks of this kind; if this one is \
+             urgent, run `quorate queue front {}`",
+            task.id
+        ),
     };
     rest::Reason {
         kind: reason.kind().into(),
@@ -123,6 +127,7 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
         cluster: task.cluster.clone(),
         command: task.request.command.clone(),
         line: task.command_line(),
+        deletes_cluster: task.deletes_cluster,
         request: json!(task.request),
         state: task.state().into(),
         result: task.result.map(rest::word),

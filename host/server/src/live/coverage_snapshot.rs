@@ -1,8 +1,8 @@
 //! A cluster's repairs and last backup, as the coverage monitor last judged them.
 use quorate_fleet::{Cluster, Fleet, RepairAlarm, RepairSchedules};
-use quorate_journal::coverage::{ClusterHistory, RepairState};
+use quorate_journal::coverage::ClusterHistory;
 use quorate_views::RepairStatus;
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 pub(crate) struct CoverageSnapshot {
     pub(crate) history: Arc<ClusterHistory>,
@@ -23,10 +23,7 @@ impl CoverageSnapshot {
         let mut status = RepairStatus::new(&history, &cluster.spec.no_repair_alarm(), now);
         let schedules = RepairSchedules::new(fleet, cluster);
         status.check_schedules(|keyspace, table| schedules.longest_gap(keyspace, table));
-        let last_backup = history.last_backup.as_ref().map(|backup| backup.began_at);
-        // A cluster that has lost all of its backups cannot wait for the schedule's second slot.
-        let lost_at = history.all_backups_lost_at().unwrap_or(u64::MAX);
-        let backup_deadline = fleet.backup_deadline(cluster, last_backup).map(|at| at.min(lost_at));
+        let backup_deadline = fleet.backup_deadline_in(cluster, &history);
         let last_passed = history.drills.last_passed.as_ref().map(|drill| drill.began_at);
         let failed_at = status.drill_failed_at().unwrap_or(u64::MAX);
         let drill_deadline = fleet.drill_deadline(cluster, last_passed).map(|at| at.min(failed_at));
@@ -43,11 +40,6 @@ impl CoverageSnapshot {
 
     /// Returns the keyspaces that need a repair; `None` if the tables were never read.
     pub(crate) fn repair_alarm(&self) -> Option<RepairAlarm> {
-        self.status.tables_read_at?;
-        let keyspaces = |state| -> BTreeSet<String> {
-            self.status.in_state(state).map(|it| it.keyspace.clone()).collect()
-        };
-        let overdue = keyspaces(RepairState::Overdue);
-        Some(RepairAlarm { due: &keyspaces(RepairState::Due) - &overdue, overdue })
+        self.status.tables_read_at.map(|_| RepairAlarm::for_tables(&self.status.tables))
     }
 }

@@ -5,9 +5,10 @@
 use crate::{
     live::{TableRead, coverage_snapshot::CoverageSnapshot, lock},
     state::State,
+    supervisor::begin_round,
 };
 use quorate_engine::EngineError;
-use quorate_fleet::{Cluster, Fleet};
+use quorate_fleet::{Cluster, Fleet, is_from_the_future};
 use quorate_journal::coverage::ClusterHistory;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,6 +30,7 @@ pub(crate) async fn run(state: Arc<State>) {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut until_reload, mut logged) = (0, BTreeSet::new());
     loop {
+        begin_round(state.options.probe_interval);
         let is_tick = tokio::select! {
             _ = ticks.tick() => true,
             () = state.live.history_changed.notified() => false,
@@ -38,7 +40,10 @@ pub(crate) async fn run(state: Arc<State>) {
             let (fleet, mut known) = (state.fleet(), lock(&state.live.coverage));
             let is_own = |name: &String| fleet.clusters.get(name).is_some_and(|it| state.leads(it));
             known.retain(|name, _| is_own(name));
-            let is_due = |name: &&String| until_reload == 0 || !known.contains_key(*name);
+            let is_ahead =
+                |last: &Arc<CoverageSnapshot>| is_from_the_future(last.status.at, state.now());
+            let is_due =
+                |name: &&String| until_reload == 0 || known.get(*name).is_none_or(is_ahead);
             for name in fleet.clusters.keys().filter(is_due).filter(|name| is_own(name)) {
                 stale.entry(name.clone()).or_default();
             }
@@ -72,10 +77,15 @@ async fn load(
     };
     for (name, read) in stale {
         let Some(ring) = state.fleet().clusters.get(&name).map(Cluster::identity) else { continue };
-        let history = match read {
+        let mut history = match read {
             Some((ring, tables)) => session.save_tables(&ring.overview.topology, tables).await,
-            None => session.history(ring).await.map(Option::unwrap_or_default),
+            None => session.history(ring.clone()).await.map(Option::unwrap_or_default),
         };
+        // Not only after a jump: a job that began before it keeps the old time until it ends.
+        if history.as_ref().is_ok_and(|read| is_from_the_future(read.newest_time(), state.now())) {
+            problems.push(format!("{name}: repairs and backups with future dates do not count"));
+            history = session.forget_future(ring).await;
+        }
         match history {
             Ok(history) => drop(histories.insert(name, Arc::new(history))),
             Err(error) => problems.push(describe(error)),
@@ -89,7 +99,8 @@ async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistor
     let (mut alarms, mut drills) = (Vec::new(), Vec::new());
     for (name, history) in histories {
         let fleet = state.fleet();
-        let Some(cluster) = fleet.clusters.get(&name).filter(|it| state.leads(it)) else {
+        let ready = fleet.clusters.get(&name).filter(|cluster| cluster.life.is_ready());
+        let Some(cluster) = ready.filter(|it| state.leads(it)) else {
             continue;
         };
         let snapshot = CoverageSnapshot::new(&fleet, cluster, history, state.now());

@@ -8,6 +8,7 @@ use crate::{
     requests::clients::ServerClient,
     state::State,
     store::digest::sha256_hex,
+    supervisor::{begin_round, note_panic},
 };
 use quorate_engine::{EngineError, PortProber, PortReading, ProbeTarget, ProbedRing};
 use quorate_fleet::{Cluster, Fleet, NodeHealth, ProbeHistory, Record};
@@ -16,6 +17,7 @@ use quorate_spec::{ClusterSelection, Spec, Targets};
 use quorate_views::maintenance_line;
 use std::{
     collections::{BTreeMap, HashMap},
+    panic::resume_unwind,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -47,17 +49,26 @@ const BATCH_DELAY: Duration = Duration::from_millis(200);
 pub(crate) async fn run(state: Arc<State>, workers: Handle) {
     let (changes, inbox) = mpsc::unbounded_channel();
     let mut tasks = JoinSet::new();
-    tasks.spawn(write_changes(state.clone(), inbox));
+    let writer = tasks.spawn(write_changes(state.clone(), inbox));
     let refreshes = Arc::new(Semaphore::new(MAX_REFRESHES));
     let mut monitors: HashMap<String, (u64, AbortHandle)> = HashMap::new();
     let mut head = state.head.subscribe();
     loop {
-        while tasks.try_join_next().is_some() {}
+        begin_round(state.options.probe_interval);
+        while let Some(ended) = tasks.try_join_next() {
+            match ended {
+                Err(error) if error.is_panic() && error.id() == writer.id() => {
+                    resume_unwind(error.into_panic())
+                }
+                Err(error) if error.is_panic() => note_panic(),
+                Ok(()) | Err(_) => {}
+            }
+        }
         {
             let fleet = state.fleet();
             monitors.retain(|name, (version, task)| {
-                let saved =
-                    fleet.clusters.get(name).filter(|it| state.leads(it)).map(|it| it.version);
+                let ready = fleet.clusters.get(name).filter(|cluster| cluster.life.is_ready());
+                let saved = ready.filter(|it| state.leads(it)).map(|it| it.version);
                 let is_current = saved == Some(*version) && !task.is_finished();
                 if !is_current {
                     task.abort();
@@ -70,7 +81,7 @@ pub(crate) async fn run(state: Arc<State>, workers: Handle) {
                 }
                 is_current
             });
-            for cluster in fleet.clusters.values() {
+            for cluster in fleet.clusters.values().filter(|cluster| cluster.life.is_ready()) {
                 if monitors.contains_key(&cluster.name) || !state.leads(cluster) {
                     continue;
                 }
@@ -110,7 +121,8 @@ async fn write_changes(state: Arc<State>, mut inbox: mpsc::UnboundedReceiver<Rec
 /// A job may see a node leave the ring before the probes do. Its last state would stay for ever.
 fn is_about_member(fleet: &Fleet, record: &Record) -> bool {
     let Record::HealthChanged { cluster, node, .. } = record else { return true };
-    fleet.clusters.get(cluster).is_some_and(|it| it.nodes.iter().any(|it| it.address == *node))
+    let ready = fleet.clusters.get(cluster).filter(|cluster| cluster.life.is_ready());
+    ready.is_some_and(|it| it.nodes.iter().any(|it| it.address == *node))
 }
 
 /// Reads a ring on another runtime, because parsing a large one would delay the probes.
@@ -165,7 +177,7 @@ impl Monitor {
             sleep(interval).await;
         };
         // The remembered nodes are probed even while the ring cannot be read.
-        let mut _probes = self.start_probes(&prober);
+        let mut probes = self.start_probes(&prober);
         let mut retry = MIN_INTERVALS_PER_REFRESH;
         loop {
             let slot = refreshes.acquire().await;
@@ -177,7 +189,7 @@ impl Monitor {
                     lock(&self.state.live.rings).insert(self.cluster.clone(), ring.clone());
                     self.state.live.reload_history(&self.cluster, Some((ring, tables)));
                     self.state.live.activity.send_replace(());
-                    (_probes, retry) = (self.start_probes(&prober), MIN_INTERVALS_PER_REFRESH);
+                    (probes, retry) = (self.start_probes(&prober), MIN_INTERVALS_PER_REFRESH);
                     INTERVALS_PER_REFRESH
                 }
                 Err(_) => {
@@ -187,7 +199,15 @@ impl Monitor {
             };
             sleep(interval * MIN_INTERVALS_PER_REFRESH).await;
             let rest = interval * (pause - MIN_INTERVALS_PER_REFRESH);
-            let _ = timeout(rest, self.has_changed.notified()).await;
+            tokio::select! {
+                _ = timeout(rest, self.has_changed.notified()) => {}
+                // A node has lost its probes, so this monitor must be replaced.
+                Some(Err(error)) = probes.join_next() => {
+                    if error.is_panic() {
+                        resume_unwind(error.into_panic());
+                    }
+                }
+            }
         }
     }
 
@@ -275,7 +295,7 @@ impl Monitor {
         let is_in_job = self.state.live.is_out_by_job(&self.cluster, &node.address);
         let mut nodes = lock(&self.nodes);
         let probes = nodes.entry(node.address.clone()).or_default();
-        let since = probes.silent_since.unwrap_or_else(|| self.state.now());
+        let since = probes.silent_since.unwrap_or(u64::MAX).min(self.state.now());
         let silent_since = (probe < CqlPortState::Unauthorised).then_some(since);
         probes.silent_since = silent_since;
         if is_in_job || node.is_changing || silent_since.or(until).is_none() {
@@ -314,6 +334,8 @@ impl Monitor {
         // A restart of the server must not renew a job's excuse.
         let recorded = current.as_ref().filter(|health| health.state < CqlPortState::Slow);
         let since = probes.failing_since.or(recorded.map(|health| health.since)).unwrap_or(now);
+        // Nor may a clock that went back extend it.
+        let since = since.min(now);
         probes.failing_since = (reading.state < CqlPortState::Slow).then_some(since);
         if is_in_job && reading.state < CqlPortState::Slow {
             probes.excused_at = Some(now);

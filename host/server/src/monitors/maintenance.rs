@@ -58,7 +58,8 @@ impl MarkCache {
         let events = request.silent_since.max(request.until.filter(|until| *until <= now));
         let oldest = now.saturating_sub(INTERVALS_PER_READ * interval_ms).max(events.unwrap_or(0));
         let mut last = self.last_read.lock().await;
-        if last.began_at >= oldest {
+        // The clock may have gone back since the last read.
+        if (oldest..=state.now()).contains(&last.began_at) {
             return;
         }
         let began_at = state.now();

@@ -123,7 +123,9 @@ impl ServerClient {
 
     pub(crate) fn into_session(self) -> Session {
         let (state, pool) = (self.state.clone(), pool_of(&self.spec));
-        state.fenced(state.session.with_client(Arc::new(self)), &pool)
+        let mut session = state.session.with_client(Arc::new(self));
+        session.clock = state.clock.for_job();
+        state.fenced(session, &pool)
     }
 
     pub(crate) fn into_caller(self) -> Caller {

@@ -2,10 +2,12 @@
 //! arrives and again when it begins, because a plugin may have been updated in between.
 use super::clients::ServerClient;
 use crate::{files::blobs, problem::Problem, state::State, store::digest::sha256_hex};
-use quorate_contract::{Argument, ArgumentKind, ArgumentRole, CommandRole, Manifest};
+use quorate_contract::{
+    Argument, ArgumentKind, ArgumentRole, ClusterChange, CommandRole, Manifest,
+};
 use quorate_engine::{JobPreview, Session};
 use quorate_fleet::{
-    BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, check_runs_on_server,
+    BlobReference, Cluster, Needs, Refusal, Role, TaskRequest, Token, check_plain_values,
     needs_shell, takes_file,
 };
 use quorate_journal::JobDefinition;
@@ -33,6 +35,13 @@ pub(crate) fn check_saved_arguments(
                 .with_hint("remove it from the cluster, and give the file with each request"))
         }
     }
+}
+
+/// Returns `true` if the argument can only be the name of the cluster to delete.
+fn is_confirmation(command: &Manifest, roles: &CommandRoles, argument: &Argument) -> bool {
+    command.cluster_change == Some(ClusterChange::Delete)
+        && argument.kind == ArgumentKind::Text
+        && roles.argument_has(&argument.name, ArgumentRole::Confirmation)
 }
 
 /// Checks one value of an argument. Replaces a reference to a blob with the blob's path.
@@ -116,6 +125,21 @@ async fn check_strategy(session: &Session, spec: &Spec, command: &Manifest) -> R
     }
 }
 
+/// Adds the values that the server has chosen for a new cluster.
+fn add_creation(state: &State, cluster: &Cluster, mut spec: Spec) -> Result<Spec, Refusal> {
+    let creation = cluster.life.creation.as_ref().ok_or_else(|| {
+        Refusal::invalid("command", format!("`{}` makes a new cluster", spec.command))
+            .with_hint("send the request to /api/v1/templates/TEMPLATE/clusters")
+    })?;
+    let secrets = creation.secrets.iter().map(|(name, file)| {
+        (name.clone(), format!("file:{}", state.directories.secrets.join(file).display()))
+    });
+    for (name, text) in creation.arguments.clone().into_iter().chain(secrets) {
+        spec.arguments.insert(name, ArgumentValue::Texts(vec![text]));
+    }
+    Ok(spec)
+}
+
 /// Returns the spec of a request. With a caller, also checks that it may give these arguments.
 pub(crate) async fn build(
     state: &State,
@@ -128,10 +152,18 @@ pub(crate) async fn build(
     let loaded = state.session.components.load_command(&spec.command, &[]).await;
     let command = loaded.map_err(Problem::rejected)?;
     let manifest = command.manifest();
-    check_runs_on_server(manifest)?;
     check_saved_arguments(&cluster.spec, manifest)?;
     blobs::fetch(state, request).await?;
     check_strategy(&state.session, &spec, manifest).await?;
+    match manifest.cluster_change {
+        None => cluster.check_is_ready()?,
+        Some(ClusterChange::Create) => {
+            check_plain_values(request, manifest)?;
+            return Ok(add_creation(state, cluster, spec)?);
+        }
+        // A deletion has its own confirmation.
+        Some(ClusterChange::Delete) => spec.confirm.push(cluster.name.clone()),
+    }
     let roles = &CommandRoles::of(manifest);
     for argument in &manifest.arguments {
         let texts = match spec.arguments.get_mut(&argument.name) {
@@ -139,8 +171,14 @@ pub(crate) async fn build(
             Some(ArgumentValue::Texts(texts)) => texts,
             Some(ArgumentValue::Flag(_)) | None => continue,
         };
+        let is_confirmation = is_confirmation(manifest, roles, argument);
         for text in texts {
             match argument.secret {
+                false if is_confirmation && *text == cluster.name => {}
+                false if is_confirmation => {
+                    let why = format!("the name of this cluster is {}", cluster.name);
+                    return Err(Refusal::invalid(&argument.name, why).into());
+                }
                 true => *text = secret_reference(state, cluster, manifest, argument, text)?,
                 false => resolve_value(state, caller, roles, argument, text)?,
             }
@@ -157,6 +195,11 @@ pub(crate) async fn check(
     request: &TaskRequest,
 ) -> Result<Needs, Problem> {
     let spec = build(state, Some(caller), cluster, request).await?;
+    let command = manifest(state, request).await?;
+    if cluster.life.creation.is_some() && command.cluster_change == Some(ClusterChange::Delete) {
+        // There is no ring, so the server will delete the machines without a job.
+        return Ok(Needs::default());
+    }
     let session = ServerClient::for_checks(state, &caller.name, cluster)?.into_session();
     let checked = session.check_request(spec).await.map_err(Problem::rejected)?;
     if let Some(gate) = checked.changed_gate.filter(|_| caller.role != Role::Admin) {
@@ -164,12 +207,13 @@ pub(crate) async fn check(
         let hint = "remove this --gate, or ask an admin";
         return Err(Refusal::forbidden("admin-needed", message, hint).into());
     }
-    let roles = CommandRoles::of(&manifest(state, request).await?);
+    let roles = CommandRoles::of(&command);
     Ok(Needs {
         is_disruptive: checked.needs_lease,
         affects_clients: checked.affects_clients,
         declares_roles: roles.is_declared,
         only_reads: roles.has(CommandRole::OnlyReads),
+        kind: quorate_fleet::WorkKind::of(&roles),
     })
 }
 
@@ -211,7 +255,9 @@ pub(crate) fn shell_argument_in_checks<'a>(command: &'a Manifest, spec: &Spec) -
         // The preflight checks use the service of every command.
         let is_used = !command.dry_run_stages.is_empty()
             || roles.argument_has(&argument.name, ArgumentRole::Service);
-        is_used && texts.iter().any(|text| needs_shell(roles, argument, text))
+        is_used
+            && !is_confirmation(command, roles, argument)
+            && texts.iter().any(|text| needs_shell(roles, argument, text))
     });
     found.map(|argument| argument.name.as_str())
 }

@@ -11,6 +11,7 @@ use crate::{
 use quorate_engine::{JobDisplay, JobEvents, RunnerEvent, StopRequest};
 use quorate_fleet::{Record, Task, TaskChange};
 use quorate_journal::{JobView, Record as JobRecord};
+use quorate_ports::Clock;
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, Windows};
 use std::{sync::Arc, time::Duration};
@@ -25,10 +26,11 @@ pub(super) fn observer(
     task: &Task,
     stop: watch::Receiver<StopRequest>,
 ) -> JobObserver {
-    let (state, task) = (state.clone(), task.clone());
+    let (state, task, clock) = (state.clone(), task.clone(), state.clock.for_job());
     Box::new(move |views, events| {
         let follower = Follower {
             state: state.clone(),
+            clock: clock.clone(),
             windows: task.windows.clone(),
             is_parkable: !task.must_finish,
             unavailable: UnavailableNodes::default(),
@@ -44,6 +46,8 @@ pub(super) fn observer(
 struct Follower {
     state: Arc<State>,
     task: Task,
+    /// The clock of the job's records.
+    clock: Arc<dyn Clock>,
     /// What the fleet knows of the job's windows.
     windows: Option<Windows>,
     /// What the fleet knows of whether the job can be parked.
@@ -97,6 +101,10 @@ impl Follower {
                 }
                 RunnerEvent::JournalStalled(why) => {
                     why.iter().for_each(|why| self.state.log(&format!("task {id} waits: {why}")));
+                    match why.clone() {
+                        Some(why) => lock(&self.state.stalled_jobs).insert(id.clone(), why),
+                        None => lock(&self.state.stalled_jobs).remove(id),
+                    };
                     live.watchers().publish(id, || LiveEvent::Stalled(why));
                 }
                 RunnerEvent::Holds(_) => {}
@@ -107,7 +115,7 @@ impl Follower {
 
     /// Tells the fleet that the job has waited for a node for too long, or no longer does.
     async fn report_hold(&mut self, view: &JobView) {
-        let now = self.state.session.clock.now();
+        let now = self.clock.now();
         let (node, reason) = long_hold(view, now).unzip();
         if (self.is_held, self.held_node) == (node.is_some(), node) {
             return;
@@ -168,6 +176,7 @@ impl Follower {
 
 impl Drop for Follower {
     fn drop(&mut self) {
+        lock(&self.state.stalled_jobs).remove(&self.task.id);
         let mut jobs = lock(&self.state.live.jobs);
         if let Some(of_cluster) = jobs.get_mut(&self.task.cluster) {
             of_cluster.remove(&self.task.id);

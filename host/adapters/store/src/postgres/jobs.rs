@@ -8,7 +8,7 @@ use super::{
 use crate::{
     HistoryEdit, HistoryStore, LATEST_JOB,
     history_queue::add_queued,
-    history_rows::{edit, find},
+    history_rows::{edit, find, forget_after},
     job_index::only_match,
     waiters::Topic,
 };
@@ -354,5 +354,9 @@ impl HistoryStore for PostgresStore {
         how: HistoryEdit,
     ) -> StoreFuture<'_, ClusterHistory> {
         Box::pin(self.transfer(move |_, connection| Ok(edit(connection, ring, &how)?)))
+    }
+
+    fn forget_after(&self, ring: RingIdentity, now: u64) -> StoreFuture<'_, ClusterHistory> {
+        Box::pin(self.transfer(move |_, connection| Ok(forget_after(connection, ring, now)?)))
     }
 }

@@ -63,6 +63,8 @@ pub struct FaultTimes {
     were_seeds_unreadable: bool,
     /// The time at which a job outside the server was last seen with the lease.
     foreign_job_at: Option<u64>,
+    /// The last jump of the clock before these times.
+    last_jump: Option<crate::clock::ClockJump>,
 }
 
 impl FaultTimes {
@@ -88,6 +90,10 @@ impl FaultTimes {
         evidence: Result<ClusterEvidence, String>,
         now: u64,
     ) -> Review {
+        if mem::replace(&mut self.last_jump, fleet.clock.last_jump) != fleet.clock.last_jump {
+            // The waits begin again.
+            self.since.values_mut().chain(&mut self.foreign_job_at).for_each(|at| *at = now);
+        }
         let faults = evidence.and_then(|evidence| {
             if evidence.observers.is_empty() {
                 let why = evidence.observer_errors.first().cloned();

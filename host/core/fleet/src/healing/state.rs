@@ -1,6 +1,7 @@
 //! The fleet's findings, budgets and breaker, as a fold. Times are milliseconds since 1970.
 use super::finding::{Finding, FindingChange, FindingEnd, HealingRecord};
 use crate::{
+    clock::ClockJump,
     cluster::Cluster,
     health::NodeHealth,
     request::is_default,
@@ -196,6 +197,23 @@ impl Healing {
         } else {
             history.node_jobs_ended_at.extend(hosts.iter().map(|host| (host.clone(), at)));
         }
+    }
+
+    /// Corrects the times after a jump of the clock. No budget or quiet period ends sooner.
+    pub(crate) fn correct_times(&mut self, jump: ClockJump, rolled_back_at: Option<u64>) {
+        let correct = |at: &mut u64| *at = jump.wait_start(*at);
+        self.actions.iter_mut().for_each(|action| correct(&mut action.at));
+        for history in self.clusters.values_mut() {
+            history.nodes_failed_at.values_mut().chain(&mut history.found_at).for_each(correct);
+            let job_ends = history.node_jobs_ended_at.values_mut();
+            job_ends.chain(&mut history.job_ended_at).for_each(correct);
+        }
+        for Finding { since, opened_at, diagnosed_at, .. } in self.findings.values_mut() {
+            [since, opened_at, diagnosed_at].into_iter().for_each(correct);
+        }
+        // A reset from before a rollback must not come to count for it.
+        self.reset_at.take_if(|at| Some(*at) < rolled_back_at);
+        self.reset_at.iter_mut().for_each(correct);
     }
 
     /// Forgets a removed cluster. Its actions still count for the budgets.

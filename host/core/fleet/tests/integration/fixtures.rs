@@ -2,7 +2,7 @@
 use quorate_contract::Manifest;
 use quorate_fleet::{
     Fleet, JobReport, Limits, Needs, Record, Role, ScheduleSpec, StopReason, Submission, Task,
-    TaskRequest, TaskResult, Token,
+    TaskRequest, TaskResult, Token, WorkKind,
 };
 use quorate_spec::ClusterSpec;
 use serde::de::DeserializeOwned;
@@ -24,7 +24,11 @@ pub(crate) const LIGHT: Needs = Needs {
     affects_clients: false,
     declares_roles: false,
     only_reads: false,
+    kind: WorkKind::Other,
 };
+
+pub(crate) const REPAIR: Needs = Needs { kind: WorkKind::Repair, ..DISRUPTIVE };
+pub(crate) const BACKUP: Needs = Needs { kind: WorkKind::Backup, ..LIGHT };
 
 /// The report of a run that has finished all its nodes.
 pub(crate) const DONE: JobReport = JobReport {
@@ -78,6 +82,7 @@ pub(crate) fn token(name: &str, role: Role) -> Token {
         allow_stress: false,
         created_at: START,
         expires_at: None,
+        owner: Default::default(),
     }
 }
 

@@ -131,6 +131,28 @@ fn node_is_repaired_once_in_six_hours() {
 }
 
 #[test]
+fn clock_jump_neither_frees_nor_extends_a_budget() {
+    for to in [START - 30 * DAY, START + 30 * DAY] {
+        let mut world = World::new(1);
+        world.stop_and_heal(0, 1);
+        let jump = world.fleet.clock.find_jump(Some(world.now), to);
+        world.apply(jump.map(Record::ClockJumped));
+        world.now = to;
+        world.pass(HOUR);
+        world.assert_held(NodeBudget);
+        world.assert_acts_at(to + 6 * HOUR);
+    }
+}
+
+#[test]
+fn healing_begins_on_a_full_server() {
+    let mut world = World::new(1);
+    world.stop(0, 1).unwrap();
+    let full = quorate_fleet::Limits { max_running: 0, ..LIMITS };
+    assert_eq!(world.fleet.advance_queues(world.now, &full).len(), 1);
+}
+
+#[test]
 fn cluster_has_three_actions_a_day() {
     let mut world = World::new(1);
     world.stop_and_heal(0, 2);

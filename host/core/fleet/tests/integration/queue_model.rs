@@ -197,7 +197,7 @@ impl QueueModel {
             ("behind", is_disruptive && self.rivals(task).any(|it| self.goes_before(it, task))),
             ("blocked", self.is_blocked(task)),
             ("cluster-busy", !is_disruptive && active_rivals >= 4),
-            ("server-busy", active >= self.max_running),
+            ("server-busy", active >= self.max_running && task.front.is_none()),
         ]));
         found
     }
@@ -213,7 +213,8 @@ impl QueueModel {
         assert!(task.is_interrupted || passed.is_none(), "{id} begins before {passed:?}");
         let beside = self.rivals(task).filter(|it| it.is_running).count();
         assert!(beside < if task.needs.is_disruptive { 1 } else { 4 });
-        assert!(self.tasks.values().filter(|it| it.is_running).count() < self.max_running);
+        let counted = self.tasks.values().filter(|it| it.is_running && it.front.is_none());
+        assert!(task.front.is_some() || counted.count() < self.max_running);
         let task = self.task(id);
         (task.is_running, task.retry) = (true, None);
     }

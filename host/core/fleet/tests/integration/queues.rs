@@ -194,6 +194,35 @@ fn clock_going_back_does_not_delay_recovery() {
 }
 
 #[test]
+fn done_task_stays_done_unless_it_runs_again() {
+    let mut fleet = fleet_of(&["a"]);
+    let id = submit(&mut fleet, "a", DISRUPTIVE);
+    let end = |fleet: &mut Fleet, outcome, now| {
+        commit(fleet, now, |fleet| fleet.advance_queues(now, &LIMITS));
+        let records = fleet.finish_try(&id, outcome, now);
+        let task = fleet.tasks_after(&records, now).remove(&id).unwrap();
+        commit(fleet, now, |_| records);
+        task
+    };
+    let done = end(&mut fleet, RunOutcome::Ended(DONE), START);
+    let options = ContinueOptions { retry: vec!["n1".into()], ..ContinueOptions::default() };
+    let again = queued(fleet.continue_task(&admin(), &done, options).unwrap());
+
+    fleet.apply(&again, START);
+    let refused = RunOutcome::Refused(RefusalCause::Invalid, TaskError::default());
+    let task = end(&mut fleet, refused, START + DAY);
+    assert_eq!((task.state(), task.ended_at, task.error.is_some()), ("done", Some(START), true));
+    assert!(fleet.tasks.is_empty());
+    fleet.apply(&again, START);
+    halt(&mut fleet, &id, Halt::Cancel);
+    assert_eq!(json!(fleet.clusters["a"].ended_tasks), json!({"done": 1}));
+
+    fleet.apply(&again, START);
+    let failed = RunOutcome::Ended(JobReport { runs: 2, result: TaskResult::Failed, ..DONE });
+    assert_eq!(end(&mut fleet, failed, START + DAY).state(), "failed");
+}
+
+#[test]
 fn idle_cluster_is_not_called_busy() {
     let (mut fleet, limits) = (fleet_of(&["a", "b"]), Limits { max_running: 1, ..LIMITS });
     for cluster in ["a", "b", "b", "b", "b", "b"] {

@@ -25,7 +25,7 @@ fn window_texts(hours: Option<Hours>) -> Vec<String> {
 }
 
 fn request_of(task: &ModelTask, force: bool) -> TaskRequest {
-    let command = if task.needs.is_disruptive { "restart" } else { "backup" };
+    let command = if task.needs.is_disruptive { "restart" } else { "flush" };
     let between = window_texts(task.between);
     TaskRequest { between, stop_after: task.nodes_left, force, ..request(command) }
 }
@@ -390,7 +390,7 @@ impl Simulation<'_> {
         let (allows_light_tasks, let_finish) = (self.random.one_in(2), self.random.one_in(3));
         self.model.clusters[index].suspension =
             Some(ModelSuspension { since, until, allows_light_tasks, let_finish });
-        let allow = allows_light_tasks.then(|| "backup".to_owned()).into_iter().collect();
+        let allow = allows_light_tasks.then(|| "flush".to_owned()).into_iter().collect();
         let (reason, by) = (String::new(), String::new());
         let suspension = Suspension { reason, by, since, until, allow, let_finish };
         self.write([Record::Suspended { cluster, suspension }]);

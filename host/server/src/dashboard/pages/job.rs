@@ -2,7 +2,7 @@
 use super::{
     job_actions,
     job_nodes::JobNodes,
-    job_timeline, reports,
+    job_timeline, repair_pace, reports,
     task_table::{queue_reason, task_badge},
 };
 use crate::{
@@ -28,13 +28,20 @@ use std::collections::BTreeMap;
 
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
     // The task comes first: if it has ended, all records of its job are on disk.
-    let (task, own) = (context.task(id).await?, context.clone());
+    let task = context.task(id).await?;
+    let own = context.on(&task.cluster);
     context.state.prefer_runner(&task)?;
-    context.jobs.read(&context.state, id, move |job| page(&own, &task, job)).await
+    let pace = repair_pace::render(context, &task).await;
+    context.jobs.read(&context.state, id, move |job| page(&own, &task, pace, job)).await
 }
 
-fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -> Page {
-    let (clock, now) = (&context.state.session.clock, context.state.now());
+fn page(
+    context: &PageContext,
+    task: &Task,
+    pace: Markup,
+    mut job: Option<&mut FollowedJob>,
+) -> Page {
+    let (clock, now) = (context.state.clock.for_job(), context.state.now());
     let holds = match &mut job {
         Some(job) if task.phase == Phase::Running && job.timeline.view.job.end().is_none() => {
             job.timeline.view.job.set_wall_clock(now, clock.now());
@@ -67,6 +74,7 @@ fn page(context: &PageContext, task: &Task, mut job: Option<&mut FollowedJob>) -
                 #job-notices { (job_notices(task, view, &overview, is_partial || has_findings)) }
                 (reports::job_report(view))
                 (progress_card(task, &overview, now))
+                (pace)
                 .columns #columns {
                     div { (nodes.grid()) }
                     .first-if-narrow {
@@ -122,6 +130,10 @@ fn without_job(task: &Task) -> Markup {
         _ if task.has_job => {
             empty("The job's records were removed", "See `--keep-jobs` of the server.")
         }
+        _ if task.deletes_cluster && task.started_at.is_some() => empty(
+            "The deletion ran on no node",
+            "The audit log names any machines that it deleted.",
+        ),
         Phase::Blocked | Phase::Ended => empty("The job never began", "No node was touched."),
     }
 }

@@ -1,0 +1,36 @@
+//! A server whose machine has a wrong clock.
+use super::{
+    client::{Client, command, wait_for, yearly},
+    test_clock::TestClock,
+    test_server::TestServer,
+};
+
+fn has_alarm(admin: &Client) -> bool {
+    admin.get("alarms")["items"].as_array().unwrap().iter().any(|alarm| alarm["kind"] == "clock")
+}
+
+#[test]
+fn schedule_survives_a_clock_that_was_ahead() {
+    let (mut server, clock) = (TestServer::start(), TestClock::current());
+    let admin = server.admin();
+    let next_run = |admin: &Client| admin.get("schedules/yearly")["next_run"].clone();
+    let mut schedule = yearly("idle", command("status"));
+    schedule["cron"] = "0 3 29 2 *".into();
+    admin.send("PUT schedules/yearly", &schedule).expect(201);
+    let right = next_run(&admin);
+    clock.set_days_ahead(3_000);
+    wait_for("the alarm", || has_alarm(&admin));
+    if std::env::var_os("QUORATE_TEST_POSTGRES").is_some() {
+        // The server keeps the database's time.
+        assert_eq!(next_run(&admin), right);
+        clock.set_days_ahead(0);
+        return wait_for("the alarm's end", || !has_alarm(&admin));
+    }
+    wait_for("the missed slots", || next_run(&admin) != right);
+    server.stop();
+    clock.set_days_ahead(0);
+    let admin = server.restart();
+    assert_eq!(next_run(&admin), right);
+    assert_eq!(admin.audited("clock-jumped").len(), 2);
+    wait_for("the alarm", || has_alarm(&admin));
+}
