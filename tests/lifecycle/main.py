@@ -16,7 +16,7 @@ from pathlib import Path
 from archive import make_archives
 from install import DEFAULT_CACHE, DEFAULT_VERSION, Missing, install
 
-from tests.lifecycle import cluster_tests, healing_tests, provider_tests
+from tests.lifecycle import cluster_tests, healing_tests, provider_tests, rest_tests
 from tests.lifecycle.lab import Lab
 from tests.lifecycle.watchers import password_stays_secret
 from tests.machines import releases
@@ -24,7 +24,7 @@ from tests.support.network import ip
 from tests.support.paths import QUORATE, ROOT
 
 # The tests of healing use the cluster of `create`, and leave it whole.
-CLUSTER_TESTS = list(dict.fromkeys(["create", *healing_tests.TESTS, *cluster_tests.TESTS]))
+CLUSTER_TESTS = list(dict.fromkeys(["create", *healing_tests.TESTS, *cluster_tests.TESTS, *rest_tests.TESTS]))
 NAMES = [*provider_tests.TESTS, *CLUSTER_TESTS]
 
 
@@ -50,7 +50,7 @@ def run_test(name: str, args: argparse.Namespace) -> None:
         return
     lab = Lab(args.inside / "lab", install(DEFAULT_CACHE, args.version), args.quorate.absolute(), not args.no_priority)
     with password_stays_secret(lab):
-        (healing_tests if name in healing_tests.TESTS else cluster_tests).run(name, lab)
+        next(group for group in (cluster_tests, healing_tests, rest_tests) if name in group.TESTS).run(name, lab)
 
 
 def run_inside(args: argparse.Namespace) -> int:

@@ -34,7 +34,7 @@ def database() -> Iterator[str]:
 
 
 class Server:
-    def __init__(self, lab: Lab, name: str) -> None:
+    def __init__(self, lab: Lab, name: str, knows_cluster: bool = True) -> None:
         self.lab = lab
         (lab.directory / "servers").mkdir(exist_ok=True)
         self.home = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=lab.directory / "servers"))
@@ -42,11 +42,13 @@ class Server:
         self.token_file = self.home / "server/admin-token"
         self.url = ""
         (self.home / "secrets").mkdir(mode=0o700)
-        for file in (lab.provider.key, lab.password_file, PROGRAM):
+        for file in (lab.provider.key, PROGRAM):
             shutil.copy(file, self.home / "secrets")
         (self.home / "secrets" / PROGRAM.name).chmod(0o700)
         (self.home / "secrets/config").write_text("StrictHostKeyChecking yes\n")
-        shutil.copytree(lab.home / "machines", self.home / "machines")
+        if knows_cluster:
+            shutil.copy(lab.password_file, self.home / "secrets")
+            shutil.copytree(lab.home / "machines", self.home / "machines")
         make_home(self.home)
 
     @contextlib.contextmanager

@@ -42,6 +42,7 @@ def check_files(lab: Lab, password: str) -> None:
     # `delete` moves the password file aside.
     allowed = {lab.cql_access, *lab.password_file.parent.rglob(lab.password_file.name)}
     allowed |= set(lab.directory.glob(f"servers/*/secrets/{lab.password_file.name}"))
+    allowed |= set(lab.directory.glob("servers/*/secrets/derived-passwords-*/*"))
     for directory, _, names in os.walk(lab.directory):
         for path in (Path(directory, name) for name in names):
             if path.is_file() and not path.is_symlink() and path not in allowed:

@@ -23,6 +23,7 @@ from tests.support.tools import GC_THRESHOLD, installed
 
 ADMIN_ROUTES = (
     r"^(get_audit\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
+    r"|(put|delete)_templates_template"
     r"|post_healing_reset|(post|delete)_check.ins\w*)$"
 )
 

@@ -35,6 +35,8 @@ pub(crate) struct CommandCall<'a> {
     pub(crate) is_dry_run: bool,
     /// The values that `spec` has from `--file`.
     pub(crate) description: AppliedDescription,
+    /// The server's template for a new cluster.
+    pub(crate) template: Option<String>,
 }
 
 impl<'a> CommandCall<'a> {
@@ -75,6 +77,7 @@ impl<'a> CommandCall<'a> {
             is_plan,
             is_dry_run: mode.dry_run,
             description,
+            template: matches.try_get_one(manifest_flags::TEMPLATE_ID).ok().flatten().cloned(),
         }))
     }
 

@@ -22,6 +22,9 @@ const KEYSPACES_ID: &str = "own keyspaces";
 /// The clap id of `create --file`.
 pub(crate) const DESCRIPTION_ID: &str = "cluster description";
 
+/// The id of `--template`, which only commands that create a cluster have.
+pub(crate) const TEMPLATE_ID: &str = "cluster template";
+
 /// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
@@ -84,14 +87,20 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     })
 }
 
-/// Adds `--file`, and hides the flags that select existing nodes. The file may supply required
-/// arguments, so it is the engine that checks for them.
+/// Adds `--file` and `--template`, and hides the flags that select existing nodes. Both may supply
+/// required arguments, so it is the engine that checks for them.
 fn for_new_cluster(command: Command) -> Command {
     let file = Arg::new(DESCRIPTION_ID)
         .long("file")
         .value_name("FILE")
         .value_parser(clap::value_parser!(std::path::PathBuf))
         .help("Cluster description in TOML; flags override it")
+        .help_heading(OWN_HEADING)
+        .display_order(0);
+    let template = Arg::new(TEMPLATE_ID)
+        .long("template")
+        .value_name("NAME")
+        .help("With a server: its template for the cluster")
         .help_heading(OWN_HEADING)
         .display_order(0);
     let hidden = [
@@ -107,7 +116,7 @@ fn for_new_cluster(command: Command) -> Command {
         "except",
         "canary",
     ];
-    hide(without_required_arguments(command).arg(file), &hidden)
+    hide(without_required_arguments(command).args([file, template]), &hidden)
 }
 
 fn hide(command: Command, ids: &[&str]) -> Command {

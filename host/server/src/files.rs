@@ -2,4 +2,5 @@
 pub(crate) mod blobs;
 pub(crate) mod directories;
 pub(crate) mod output_files;
+pub(crate) mod passwords;
 pub(crate) mod retention;

@@ -37,13 +37,15 @@ async fn grows_from_a_file_and_shrinks_the_seed_host() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refuses_create_delete_and_provider_flags() {
+async fn refuses_local_flags_and_unconfirmed_deletion() {
     let server = ServerEnv::start(1).await;
     server.run("cluster set prod --provider-tag t --no-check").await.code(0);
     for (line, text) in [
         ("cluster add b --seed-host b.invalid --provider-tag t --no-check", "prod has this tag"),
-        ("create --name new --new-machines 1", "then add the cluster to the server"),
-        ("delete -c prod --confirm prod", "`delete` does not work through a server"),
+        ("create --name new --new-machines 1", "quorate cluster template add"),
+        ("create --name new --new-hosts hosts", "come from the template"),
+        ("delete -c prod", "add --confirm"),
+        ("delete -c env=test --confirm prod", "given by label"),
         ("machines list -c prod", "`machines` does not work through a server"),
         ("grow -c prod --new-machines 1 --provider-setting a=b", "provider options cannot"),
         ("cluster set prod --provider /bin/true --provider-tag t", "secrets directory"),
@@ -72,6 +74,59 @@ async fn grows_with_saved_provider_and_pinned_key() {
     let seed = server.env.sim.address(1);
     server.run(&format!("cluster set prod --seed-host {seed}")).await.code(0);
     server.run("status -c prod").await.code(0);
+    server.shutdown().await;
+}
+
+/// The server dies while it creates the machine, and comes back without the password's file, as a
+/// standby would.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_from_template_survives_crash_and_is_deleted() {
+    let env = TestEnv::bare(V5_0_4, 1).await;
+    let provider = TestProvider::start(&env).await;
+    let mut server = ServerEnv::without_cluster(env, &[]).await;
+    let (secrets, token) = (server.home.path().join(".quorate/secrets"), server.path("token"));
+    fs::copy(provider.path(), secrets.join("cloud")).unwrap();
+    fs::copy(server.env.sim.ssh_config(), secrets.join("ssh")).unwrap();
+    let flags = format!("{} --stable 200ms --round-pause 100ms", server.env.jmx_flags.join(" "));
+    server
+        .run(&format!("cluster template add small --provider cloud -F ssh {flags}"))
+        .await
+        .code(0);
+    server.run("cluster template set small --max-nodes 1").await.code(0);
+
+    provider.hold("create");
+    let mut client = server.spawn("create --name shop --new-machines 1");
+    provider.wait_until_held().await;
+    client.child.kill().await.unwrap();
+    server.run("cluster list").await.code(0).assert_stdout("creating (task ");
+    server.process.child.kill().await.unwrap();
+    let mut files = fs::read_dir(&secrets).unwrap().map(|entry| entry.unwrap().path());
+    let passwords = files.find(|path| path.to_string_lossy().contains("derived-")).unwrap();
+    let file = fs::read_dir(&passwords).unwrap().next().unwrap().unwrap().path();
+    let password = fs::read_to_string(file).unwrap().trim().to_owned();
+    fs::remove_dir_all(passwords).unwrap();
+    provider.release();
+    server.restart().await;
+    server.run("watch last").await.code(0);
+    assert!(server.env.sim.can_log_in("admin", &password));
+    server.run("cql -c shop 'SELECT cluster_name FROM system.local'").await.code(0);
+    let grown = server.run("grow -c shop --new-machines 1").await;
+    grown.code(2).assert_stderr("template small allows 1");
+
+    fs::write(&token, server.run("token create ann --role operator").await.code(0).out).unwrap();
+    let line = "delete -c shop --confirm shop --delete-machines --yes-through delete-machines";
+    let task = server.run(&format!("{line} --detach")).await.code(0).out;
+    let approve = format!("queue approve {}", task.trim());
+    server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), &approve).await.code(0);
+    server.run("watch last").await.code(0);
+    assert_eq!((provider.nodes(), provider.deleted()), (vec![], vec![0]));
+    server.run("cluster list").await.code(0).assert_stdout("has no clusters");
+    for name in ["log", ".quorate/server/server.db", ".quorate/state.db"] {
+        let path = server.home.path().join(name);
+        let recent = fs::read(path.with_extension("db-wal")).unwrap_or_default();
+        let bytes = [fs::read(path).unwrap(), recent].concat();
+        assert!(!String::from_utf8_lossy(&bytes).contains(&password), "{name}");
+    }
     server.shutdown().await;
 }
 

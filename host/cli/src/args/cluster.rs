@@ -152,6 +152,66 @@ pub(crate) enum ClusterVerb {
         #[arg(long)]
         team: bool,
     },
+    /// Manage the templates from which a server creates clusters
+    Template {
+        #[command(subcommand)]
+        verb: TemplateVerb,
+    },
+}
+
+/// What can be done with a server's templates.
+#[derive(Clone, Debug, Subcommand)]
+pub(crate) enum TemplateVerb {
+    /// Save the provider, login and limits for new clusters on a server
+    Add(TemplateEditArgs),
+    /// List the templates that you may use
+    List {
+        /// Output format
+        #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
+        output: OutputFormat,
+    },
+    /// Show the settings of a template
+    Show {
+        /// The template's name
+        name: String,
+        /// Output format
+        #[arg(long, value_enum, value_name = "FORMAT", default_value_t = OutputFormat::Text)]
+        output: OutputFormat,
+    },
+    /// Change a template; its existing clusters get only the new limits
+    Set {
+        /// Remove a setting, such as ssh-jump, labels.team or arguments.create.install
+        #[arg(long, value_name = "KEY", value_delimiter = ',')]
+        unset: Vec<String>,
+        #[command(flatten)]
+        edit: TemplateEditArgs,
+    },
+    /// Remove a template that has no clusters
+    Remove {
+        /// The template's name
+        name: String,
+    },
+}
+
+/// The arguments that `cluster template add` and `cluster template set` share.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct TemplateEditArgs {
+    /// The name to use with --template
+    pub(crate) name: String,
+    /// Most nodes of one cluster [default: 12]
+    #[arg(long, value_name = "N")]
+    pub(crate) max_nodes: Option<u32>,
+    /// Most clusters at a time [default: 10]
+    #[arg(long, value_name = "N")]
+    pub(crate) max_clusters: Option<u32>,
+    /// Save a default for one command's option, such as create.install=apt
+    #[arg(long, value_name = "COMMAND.NAME=VALUE")]
+    pub(crate) arg: Vec<String>,
+    /// Label of the new clusters; it decides who may use the template
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub(crate) label: Vec<String>,
+    #[command(flatten)]
+    pub(crate) settings: SettingFlags,
 }
 
 /// The arguments that `cluster add` and `cluster set` share.

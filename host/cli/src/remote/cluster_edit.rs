@@ -1,9 +1,19 @@
 //! Applies the flags of `cluster add` and `cluster set` to the settings that a server has sent.
+use super::{api_client::ApiClient, commands::fetch_commands};
+use crate::{args::ClusterEditArgs, verbs::cluster::change};
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_spec::{
     ClusterSpec, PROTECT_SETTING, PROVIDER_SETTING, SettingValue, find_setting,
     merge_provider_settings, remove_provider_setting,
 };
+
+pub(super) fn read_flags(
+    client: &ApiClient,
+    edit: &ClusterEditArgs,
+) -> Result<ClusterChange, EngineError> {
+    let commands = if edit.arg.is_empty() { Vec::new() } else { fetch_commands(client)?.manifests };
+    change(edit, commands)
+}
 
 /// Removes a key of `--unset`. Returns `false` if it is not there.
 fn unset(spec: &mut ClusterSpec, key: &str) -> bool {

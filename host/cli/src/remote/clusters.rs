@@ -1,23 +1,24 @@
 //! `cluster` on a server.
 use super::{
     api_client::{ApiClient, ApiError, encoded},
-    cluster_edit::edited,
-    commands::fetch_commands,
+    cluster_edit::{edited, read_flags},
     listing::{cell, time_cell},
     received::Received,
+    settings_text::{print_settings, print_table},
+    templates,
 };
 use crate::{
     args::{ClusterEditArgs, ClusterVerb, OutputFormat},
     invoked_name::with_invoked_name,
     ui::stdout_stderr::print_line,
-    verbs::cluster::{change, report_protection},
+    verbs::cluster::report_protection,
 };
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_fleet::DEFAULT_POOL;
 use quorate_rest::{Cluster, Health, NodeHealth, Suspension};
 use quorate_spec::{ClusterSpec, PROTECT_SETTING, check_cluster_name};
-use quorate_views::{counted, table};
-use serde_json::{Value, json};
+use quorate_views::counted;
+use serde_json::json;
 
 const PROTECTION_SCOPE: &str = "this applies to everyone who works through this server";
 
@@ -50,6 +51,7 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
             save(client, &edit, &spec, ("if-match", &etag), accept_new_ring)?;
             report_protection(&edit, &unset, PROTECTION_SCOPE);
         }
+        ClusterVerb::Template { verb } => return templates::template(client, verb),
         ClusterVerb::List { output } => list(&client.list("/clusters")?, output),
         ClusterVerb::Show { name, output } => {
             let mut cluster = read(client, &name)?.0;
@@ -68,11 +70,6 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
         }
     }
     Ok(0)
-}
-
-fn read_flags(client: &ApiClient, edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {
-    let commands = if edit.arg.is_empty() { Vec::new() } else { fetch_commands(client)?.manifests };
-    change(edit, commands)
 }
 
 fn add(client: &ApiClient, edit: &ClusterEditArgs, replace: bool) -> Result<(), EngineError> {
@@ -106,7 +103,7 @@ fn save(
     let path =
         format!("{}?check={}&accept_new_ring={is_new_ring}", path(&edit.name), !edit.no_check);
     let saved: Received<Cluster> = client.put(&path, &[precondition], spec)?;
-    if !edit.no_check {
+    if !edit.no_check && saved.state_task.is_none() {
         print_line(&format!("connected to {}", ring_text(&saved)));
     }
     print_line(&format!("saved cluster {} on {}", edit.name, client.url()));
@@ -114,6 +111,9 @@ fn save(
 }
 
 fn ring_text(cluster: &Cluster) -> String {
+    if let Some(task) = &cluster.state_task {
+        return format!("{} (task {task})", cluster.state);
+    }
     let nodes = counted(cluster.nodes.len(), "node");
     let name = cluster.cluster_name.as_ref();
     name.map_or("not connected yet".into(), |name| format!("\"{name}\" ({nodes})"))
@@ -122,15 +122,6 @@ fn ring_text(cluster: &Cluster) -> String {
 fn suspension_text(cluster: &Cluster) -> Option<String> {
     let Suspension { until, by, reason, .. } = cluster.suspension.as_ref()?;
     Some(format!("until {} UTC by {by}: {reason}", time_cell(until)))
-}
-
-fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
-    object.as_object().into_iter().flatten()
-}
-
-fn print_table<const N: usize>(heading: [&str; N], rows: impl Iterator<Item = [String; N]>) {
-    let rows: Vec<_> = [heading.map(str::to_owned)].into_iter().chain(rows).collect();
-    print_line(table(&rows).trim_end());
 }
 
 fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
@@ -174,17 +165,7 @@ fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
 fn show(cluster: &Cluster, probes: &Health) {
     print_line(&format!("# {}: {}", cluster.name, ring_text(cluster)));
     suspension_text(cluster).iter().for_each(|text| print_line(&format!("# suspended {text}")));
-    let labels = json!(cluster.labels);
-    let print_values =
-        |values| members(values).for_each(|(key, it)| print_line(&format!("{key} = {it}")));
-    print_values(&cluster.settings);
-    let arguments = members(&cluster.arguments).map(|(name, it)| (format!("arguments.{name}"), it));
-    for (name, values) in arguments.chain([("labels".into(), &labels)]) {
-        if members(values).next().is_some() {
-            print_line(&format!("\n[{name}]"));
-            print_values(values);
-        }
-    }
+    print_settings(&cluster.settings, &cluster.arguments, &json!(cluster.labels));
     let row = |node: &NodeHealth| {
         let NodeHealth { address, data_center, rack, state, since, problem, .. } = node;
         let problem = problem.clone().unwrap_or_default();

@@ -39,7 +39,7 @@ fn render(reports: &[Received<Report>], is_json: bool) -> (u8, String) {
     (if is_fine { 0 } else { ExitStatus::NodeFailed as u8 }, texts)
 }
 
-fn print_reports(reports: &[Received<Report>], is_json: bool) -> u8 {
+pub(super) fn print_reports(reports: &[Received<Report>], is_json: bool) -> u8 {
     let (code, text) = render(reports, is_json);
     if !text.is_empty() {
         print_line(&text);

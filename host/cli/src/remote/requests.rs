@@ -96,8 +96,6 @@ pub(super) fn for_command(
     client: &ApiClient,
     call: &CommandCall<'_>,
 ) -> Result<(ClusterTarget, TaskRequest), EngineError> {
-    quorate_fleet::check_runs_on_server(call.manifest)
-        .map_err(|it| EngineError::usage(it.message).hint(it.hint))?;
     let (target, mut request) = from_spec(&call.spec)?;
     for argument in call.manifest.arguments.iter().filter(|it| takes_file(it)) {
         let texts = match request.arguments.get_mut(&argument.name) {

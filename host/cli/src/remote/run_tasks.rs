@@ -45,12 +45,21 @@ pub(super) async fn launch(
         ClusterTarget::Labelled(labels) => body.labels = Some(labels.clone()),
     }
     let (sender, request) = (client.clone(), request.clone());
+    let send = move |request| {
+        body.request = request;
+        sender.post("/tasks", &body)
+    };
+    send_and_follow(client, show, move || send_with_consent(&request, send)).await
+}
+
+/// Sends a request that queues new tasks, and follows them. Returns the exit code.
+pub(super) async fn send_and_follow(
+    client: &ApiClient,
+    show: DisplayArgs,
+    send: impl FnOnce() -> Result<Received<Tasks>, ApiError> + Send + 'static,
+) -> Result<u8, EngineError> {
     let submit = move || {
-        let send = |request| {
-            body.request = request;
-            sender.post("/tasks", &body)
-        };
-        let tasks = queued_tasks(send_with_consent(&request, send))?.into_iter();
+        let tasks = queued_tasks(send())?.into_iter();
         Ok(tasks.map(|task| History { task, records: Vec::new() }).collect())
     };
     let (code, followed) = submit_and_follow(client, show.clone(), submit).await?;

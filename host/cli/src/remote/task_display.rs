@@ -238,6 +238,11 @@ fn report_end(
             let is_withdrawn = !followed.has_run && task.state() != "done";
             if is_withdrawn { stopped } else { job_exit_code(view, view.job.end()) }
         }
+        // The deletion of a half-created cluster has no job.
+        (None, None) if task.state() == "done" && task.deletes_cluster => {
+            tell(&format!("cluster {} is deleted", task.cluster()));
+            0
+        }
         (None, None) if ["done", "failed"].contains(&task.state()) => {
             tell(&format!("{}; the records of its job were removed", task.status()));
             u8::from(task.state() == "failed")

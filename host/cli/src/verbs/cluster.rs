@@ -32,6 +32,7 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
                 ClusterChange { unset: unset.clone(), accept_new_ring, ..local_change(&edit)? };
             report_saved(&manager.set(&caller, &edit.name, change).await?, &edit, &unset);
         }
+        ClusterVerb::Template { .. } => return Err(templates_need_server()),
         ClusterVerb::List { output } => return list(&manager, output),
         ClusterVerb::Show { name, output } => show(&manager.get(&name)?, output),
         ClusterVerb::Remove { name, team } => {
@@ -40,6 +41,11 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
         }
     }
     Ok(0)
+}
+
+pub(crate) fn templates_need_server() -> EngineError {
+    EngineError::usage("only a server has templates")
+        .hint("add --server URL; without a server, describe a new cluster with --file")
 }
 
 fn local_change(edit: &ClusterEditArgs) -> Result<ClusterChange, EngineError> {

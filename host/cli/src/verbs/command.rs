@@ -6,7 +6,7 @@ use crate::{
     stage_question::ask_to_continue,
     terminal_client::{Passwords, open_session},
     ui::{prompt, stdout_stderr::eprint_line},
-    verbs::plan::plan,
+    verbs::{cluster::templates_need_server, plan::plan},
 };
 use quorate_contract::{ArgumentRole, ClusterChange};
 use quorate_engine::{ContinueRequest, EngineError};
@@ -14,8 +14,19 @@ use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 
 /// Runs or plans the command of a command line. Returns the exit code.
 pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
-    let CommandCall { manifest, mut spec, passwords, show, is_plan, is_dry_run, description } =
-        call;
+    let CommandCall {
+        manifest,
+        mut spec,
+        passwords,
+        show,
+        is_plan,
+        is_dry_run,
+        description,
+        template,
+    } = call;
+    if template.is_some() {
+        return Err(templates_need_server());
+    }
     if manifest.cluster_change == Some(ClusterChange::Delete) && !is_plan {
         ask_for_cluster_name(&mut spec, &CommandRoles::of(manifest))?;
     }
@@ -27,7 +38,10 @@ pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
 }
 
 /// Asks for a missing `--confirm` if there is a terminal. The engine checks the answer.
-fn ask_for_cluster_name(spec: &mut Spec, roles: &CommandRoles) -> Result<(), EngineError> {
+pub(crate) fn ask_for_cluster_name(
+    spec: &mut Spec,
+    roles: &CommandRoles,
+) -> Result<(), EngineError> {
     let Some(flag) = roles.argument(ArgumentRole::Confirmation) else { return Ok(()) };
     if spec.arguments.contains_key(flag) || !prompt::is_interactive() {
         return Ok(());

@@ -1,27 +1,7 @@
 //! Decides which arguments of a command amount to a shell on the nodes, and parses references to
 //! uploaded files.
-use crate::refusal::Refusal;
-use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
+use quorate_contract::{Argument, ArgumentKind, ArgumentRole};
 use quorate_spec::CommandRoles;
-
-/// Refuses a command that creates or deletes a cluster. A task belongs to a cluster of the server,
-/// which must exist before and after it.
-///
-/// # Errors
-/// The command is of that kind.
-pub fn check_runs_on_server(command: &Manifest) -> Result<(), Refusal> {
-    let hint = match command.cluster_change {
-        None => return Ok(()),
-        Some(ClusterChange::Create) => {
-            "run it with --server none, then add the cluster to the server with `cluster add`"
-        }
-        Some(ClusterChange::Delete) => {
-            "remove the cluster from the server with `cluster remove`, then use --server none"
-        }
-    };
-    let why = format!("`{}` does not work through a server", command.name);
-    Err(Refusal::invalid("command", why).with_hint(hint))
-}
 
 /// Returns `true` if the argument's value is a file on the caller's machine.
 pub fn takes_file(argument: &Argument) -> bool {

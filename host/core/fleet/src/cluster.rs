@@ -2,6 +2,7 @@
 use crate::{
     check::CheckAlarm,
     health::NodeHealth,
+    lifecycle::state::ClusterLife,
     refusal::{Refusal, RefusalKind},
 };
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
@@ -77,6 +78,9 @@ pub struct Cluster {
     pub cassandra_name: Option<String>,
     /// Its nodes as they were last seen.
     pub nodes: Vec<ClusterNode>,
+    /// Its template, and the task that creates or deletes it.
+    #[serde(default, skip_serializing_if = "crate::request::is_default")]
+    pub life: ClusterLife,
     /// Its suspension, which may have expired a moment ago.
     pub suspension: Option<Suspension>,
     /// The state of each probed node, by address.

@@ -24,6 +24,15 @@ pub struct Cluster {
     /// A client must not take missing labels for those of a cluster outside production.
     #[schemars(with = "BTreeMap<String, String>")]
     pub labels: Option<BTreeMap<String, String>>,
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    #[schemars(extend("enum" = quorate_fleet::CLUSTER_STATES))]
+    pub state: String,
+    /// The task that creates or deletes it.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub state_task: Option<String>,
+    /// The template from which it was created.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub template: Option<String>,
     pub cluster_name: Option<String>,
     pub nodes: Vec<Node>,
     /// The worst state of its nodes.

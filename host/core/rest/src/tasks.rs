@@ -54,6 +54,9 @@ pub struct Task {
     pub cluster: String,
     pub command: String,
     pub line: String,
+    /// It deletes its cluster. If that was never ready, the task has no job.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub deletes_cluster: bool,
     #[schemars(with = "quorate_fleet::TaskRequest")]
     pub request: Value,
     #[schemars(extend("enum" = TASK_STATES))]

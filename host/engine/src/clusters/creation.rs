@@ -4,7 +4,7 @@ use super::{
     named_cluster::{name_with_tag, read_file, ring_of},
 };
 use crate::{EngineError, Session};
-use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore};
+use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
 use quorate_contract::{ArgumentRole, ClusterChange, Manifest};
 use quorate_journal::JobView;
 use quorate_spec::{
@@ -26,6 +26,19 @@ fn generated_password(store: &ClusterStore, name: &str) -> Result<String, Engine
     Ok(SecretReference::File(path).to_string())
 }
 
+/// Returns `true` if the client stores the request's cluster. Such a client chooses the name, tag
+/// and password of a new cluster, and saves or forgets the cluster after the job.
+pub(super) fn is_stored_by_client(session: &Session, spec: &Spec) -> bool {
+    spec.cluster.iter().any(|cluster| session.caller.cluster_definition(&cluster.name).is_some())
+}
+
+/// Returns the seed hosts and the ring of the cluster that a job has created.
+pub fn created_ring(view: &JobView) -> (Vec<String>, KnownRing) {
+    let topology = view.job.topology();
+    let address = |id| topology.node(id).address.to_string();
+    (choose_seed_hosts(view).into_iter().map(address).collect(), ring_of(topology))
+}
+
 /// Checks the name of a new cluster, and fills in its tag and the source of its admin's password.
 /// Writes nothing, and ignores commands that create no cluster.
 pub(crate) fn prepare_creation(
@@ -38,7 +51,12 @@ pub(crate) fn prepare_creation(
         return Ok(());
     }
     let roles = &CommandRoles::of(manifest);
-    refuse_targets(spec, manifest, roles)?;
+    let is_clients = is_stored_by_client(session, spec);
+    refuse_targets(spec, is_clients, manifest, roles)?;
+    if is_clients {
+        spec.new_cluster = spec.cluster.as_ref().map(|cluster| cluster.name.clone());
+        return Ok(());
+    }
     let flag = roles.flag(ArgumentRole::SavedName);
     let missing = || EngineError::usage(format!("`{}` needs {flag}", spec.command));
     let name = text_argument(spec, roles, ArgumentRole::SavedName).ok_or_else(missing)?.to_owned();
@@ -80,11 +98,12 @@ pub(crate) fn prepare_creation(
 
 fn refuse_targets(
     Spec { command, cluster, targets, .. }: &Spec,
+    is_clients: bool,
     manifest: &Manifest,
     roles: &CommandRoles,
 ) -> Result<(), EngineError> {
     let flags = [
-        ("-c", cluster.is_some()),
+        ("-c", cluster.is_some() && !is_clients),
         ("--seed-host", !targets.seeds.is_empty()),
         ("--node", !targets.hosts.is_empty()),
         ("--node-file", targets.host_file.is_some()),
@@ -109,7 +128,8 @@ pub(crate) async fn begin_creation(
     spec: &Spec,
     manifest: &Manifest,
 ) -> Result<(), EngineError> {
-    let Some(name) = &spec.new_cluster else { return Ok(()) };
+    let local = spec.new_cluster.as_ref().filter(|_| !is_stored_by_client(session, spec));
+    let Some(name) = local else { return Ok(()) };
     let statuses = session.job_statuses(&session.store.jobs().await?).await?;
     // A job that this version cannot read cannot be continued either.
     let rivals = statuses.iter().flatten().filter(|it| {
@@ -149,13 +169,11 @@ pub(super) fn save_new_cluster(
     view: &JobView,
     spec: &Spec,
 ) -> Result<(), EngineError> {
-    let topology = view.job.topology();
-    let address = |id| topology.node(id).address.to_string();
-    let seeds: Vec<String> = choose_seed_hosts(view).into_iter().map(address).collect();
+    let (seeds, ring) = created_ring(view);
     let Some(name) = spec.new_cluster.as_ref().filter(|_| !seeds.is_empty()) else { return Ok(()) };
     let lock = store.lock()?;
     if let Some(name) = saved_name(store, view)? {
-        store.save_ring(&lock, &name, &ring_of(topology))?;
+        store.save_ring(&lock, &name, &ring)?;
         let mut file = read_file(store, &name)?;
         if file.texts("seed-host").len() < seeds.len() {
             file.append("seed-host", seeds);
@@ -181,7 +199,7 @@ pub(super) fn save_new_cluster(
         file.set(&[key], value);
     }
     // The ring first: after a crash in between, it proves that the file is this job's.
-    store.save_ring(&lock, name, &ring_of(topology))?;
+    store.save_ring(&lock, name, &ring)?;
     store.save(&lock, &file)?;
     session.caller.report(&format!("saved the cluster as {name}; use it with -c {name}"));
     Ok(())

@@ -1,7 +1,8 @@
 //! Keeps the named clusters in step with the jobs that create, move and delete clusters.
+pub use super::creation::created_ring;
 pub(crate) use super::creation::{begin_creation, prepare_creation};
 use super::{
-    creation::save_new_cluster,
+    creation::{is_stored_by_client, save_new_cluster},
     departed_seeds::replace_departed_seeds,
     job_ring::{departed_nodes, saved_name},
 };
@@ -43,6 +44,10 @@ async fn update_saved_cluster(session: &Session, view: &JobView) -> Result<(), E
     }
     let is_completed = view.job.end() == Some(&JobEnd::Completed);
     match change {
+        Some(ClusterChange::Delete) if is_completed && is_stored_by_client(session, spec) => {
+            report_remaining_machines(session, view, spec);
+        }
+        Some(_) if is_stored_by_client(session, spec) => {}
         Some(ClusterChange::Create) => save_new_cluster(session, &store, view, spec)?,
         Some(ClusterChange::Delete) if is_completed => {
             report_remaining_machines(session, view, spec);
@@ -60,11 +65,15 @@ async fn update_saved_cluster(session: &Session, view: &JobView) -> Result<(), E
 fn report_remaining_machines(session: &Session, view: &JobView, spec: &Spec) {
     let has_used_provider = view.job.policy().stages.iter().any(|it| it.planned.needs_provider);
     if spec.provider.program.is_some() && !has_used_provider {
-        session.caller.report(&format!(
-            "the provider's machines remain, and may cost money; to delete them with their data, \
-             run `quorate machines delete --job {}`",
-            view.definition.job
-        ));
+        let (job, tag) = (&view.definition.job, spec.provider.tag.as_deref().unwrap_or_default());
+        let advice = match is_stored_by_client(session, spec) {
+            true => format!("they have the tag {tag}"),
+            false => {
+                format!("to delete them with their data, run `quorate machines delete --job {job}`")
+            }
+        };
+        let text = format!("the provider's machines remain, and may cost money; {advice}");
+        session.caller.report(&text);
     }
 }
 

@@ -46,6 +46,15 @@ impl Session {
     /// # Errors
     /// The cluster does not exist or has no provider, or the provider fails.
     pub async fn cluster_machines(&self, name: &str) -> Result<MachineInventory, EngineError> {
+        let (spec, provider) = self.cluster_provider(name)?;
+        inventory(&spec, &*provider, self.read_ring(selecting(name)).await.map(Some)).await
+    }
+
+    /// Returns a named cluster's settings and its provider.
+    ///
+    /// # Errors
+    /// The cluster does not exist or has no provider.
+    pub fn cluster_provider(&self, name: &str) -> Result<(Spec, Arc<dyn Provider>), EngineError> {
         let mut spec = selecting(name);
         let cluster = NamedCluster::selected_by(&self.caller, || Ok(self.home.clone()), &spec)?;
         cluster.iter().try_for_each(|cluster| cluster.apply_to_survey(&mut spec))?;
@@ -53,7 +62,7 @@ impl Session {
             EngineError::usage(format!("cluster {name} has no provider"))
                 .hint(format!("quorate cluster set {name} --provider PROVIDER --provider-tag TAG"))
         })?;
-        inventory(&spec, &*provider, self.read_ring(selecting(name)).await.map(Some)).await
+        Ok((spec, provider))
     }
 
     /// Lists the machines of a job's cluster, which need not be saved or have a ring.

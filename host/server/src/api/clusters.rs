@@ -89,11 +89,12 @@ fn with_secrets_path(call: &Call, spec: &ClusterSpec, refusal: Refusal) -> Refus
     refusal.with_hint(format!("copy the file into {secrets} on the server, and give only its name"))
 }
 
-/// Checks new settings, and reads the ring with them unless the caller says not to.
+/// Checks new settings, and reads the ring with them unless `skip_check` is set.
 async fn check(
     call: &Call,
     spec: &ClusterSpec,
     old: Option<&Cluster>,
+    skip_check: bool,
 ) -> Result<Option<KnownRing>, Problem> {
     check_remote_settings(spec).map_err(|refusal| with_secrets_path(call, spec, refusal))?;
     // The leader has the pool's secrets, and reaches its nodes.
@@ -109,10 +110,26 @@ async fn check(
     values
         .settings
         .retain(|key, value| old.is_none_or(|old| old.spec.settings.get(key) != Some(value)));
-    let skip_check = call.query.switch("check") == Some(false);
     let change = ClusterChange { values, skip_check, commands, ..ClusterChange::default() };
     let _slot = call.inspection_slot()?;
     Ok(check_cluster(&client.into_caller(), call.name(), definition, &change).await?)
+}
+
+/// Checks the settings of a template, or of a cluster that has no nodes yet.
+pub(super) async fn check_without_ring(call: &Call, mut spec: ClusterSpec) -> Result<(), Problem> {
+    for key in ["seed-host", "provider-tag"] {
+        spec.settings.entry(key.into()).or_insert_with(|| SettingValue::Text("unknown".into()));
+    }
+    check(call, &spec, None, true).await.map(drop)
+}
+
+/// Refuses another tag or a seed for a half-created cluster. Its deletion goes by the tag alone.
+fn check_keeps_machines(old: &Cluster, spec: &ClusterSpec) -> Result<(), Refusal> {
+    let is_changed = |key: &&str| old.spec.texts(key) != spec.texts(key);
+    match ["seed-host", "provider-tag"].into_iter().find(is_changed) {
+        Some(key) => Err(Refusal::invalid(key, "it cannot change until the cluster is created")),
+        None => Ok(()),
+    }
 }
 
 /// Refuses another ring for a cluster whose tasks were meant for the old one.
@@ -153,7 +170,15 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let old = call.cluster().ok();
     precondition.check(&what, old.as_ref().map(|old| old.version))?;
     let is_new_ring = call.query.switch("accept_new_ring") == Some(true);
-    let ring = check(&call, &spec, old.as_ref().filter(|_| !is_new_ring)).await?;
+    let skip_check = call.query.switch("check") == Some(false);
+    let ring = match &old {
+        Some(old) if old.life.creation.is_some() => {
+            check_keeps_machines(old, &spec)?;
+            check_without_ring(&call, spec.clone()).await?;
+            None
+        }
+        old => check(&call, &spec, old.as_ref().filter(|_| !is_new_ring), skip_check).await?,
+    };
     call.commit(move |fleet, _, _| {
         let old = fleet.clusters.get(&name);
         precondition.check(&what, old.map(|old| old.version))?;
@@ -166,6 +191,10 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         let mut records = vec![Record::ClusterSaved { cluster: name.clone(), spec, version }];
         if is_new_ring {
             check_is_idle(fleet, &name)?;
+        }
+        if let Some(undone) = fleet.undo_deletion(&name).filter(|_| ring.is_some()) {
+            saved.life.deletion = None;
+            records.push(undone);
         }
         if ring.is_some() || is_new_ring {
             saved.nodes = ring.as_ref().map(nodes_of).unwrap_or_default();

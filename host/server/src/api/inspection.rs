@@ -158,7 +158,16 @@ pub(super) async fn repairs(call: Call) -> Result<Reply, Problem> {
 }
 
 pub(super) async fn plan(call: Call) -> Result<Reply, Problem> {
-    let (cluster, request): (_, TaskRequest) = (call.led_cluster()?, call.json()?);
+    let (cluster, request) = (call.led_cluster()?, call.json()?);
+    plan_request(call, cluster, request).await
+}
+
+/// Answers with the plan of a request. The cluster need not be in the fleet yet.
+pub(super) async fn plan_request(
+    call: Call,
+    cluster: quorate_fleet::Cluster,
+    request: TaskRequest,
+) -> Result<Reply, Problem> {
     let spec = specs::build(&call.state, Some(&call.token), &cluster, &request).await?;
     let _slot = call.inspection_slot()?;
     let (client, messages) =

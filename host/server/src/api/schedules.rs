@@ -55,6 +55,7 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         None => match specs::check(&call.state, &call.token, &cluster, &request).await {
             Ok(needs) => {
                 let command = specs::manifest(&call.state, &spec.request).await?;
+                quorate_fleet::check_keeps_cluster(&command)?;
                 call.token.check_may_schedule(&spec.request.declared_risks(&command))?;
                 (needs, Some(CommandRoles::of(&command)))
             }

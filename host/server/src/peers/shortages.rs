@@ -1,8 +1,8 @@
 //! Finds the secrets and plugins that this server lacks for the pools that it may lead. A standby
 //! would otherwise show that only when it takes over.
 use super::membership::Membership;
-use crate::{live::lock, state::State};
-use quorate_fleet::{Cluster, resolve_paths};
+use crate::{files::passwords, live::lock, state::State};
+use quorate_fleet::{Cluster, Template, pool_of, resolve_paths};
 use std::{collections::BTreeSet, fs, sync::Arc, time::Duration};
 
 /// The time between two checks. After a change of a cluster or a schedule, one follows sooner.
@@ -33,6 +33,16 @@ fn missing_secrets(state: &State, clusters: &[Cluster]) -> Vec<String> {
     clusters.iter().filter_map(problem).collect()
 }
 
+/// Names a template for whose new clusters this server could derive no password.
+fn missing_password_key(state: &State, pools: &BTreeSet<String>) -> Option<String> {
+    let needs_key = |own: &&Template| {
+        own.spec.derives_passwords() && pools.contains(&pool_of(&own.spec.cluster_spec()))
+    };
+    let name = state.fleet().templates.values().find(needs_key)?.name.clone();
+    let why = passwords::directory(&state.directories.secrets).err()?;
+    Some(format!("template {name}: {why}"))
+}
+
 async fn find(state: &Arc<State>, pools: &BTreeSet<String>) -> Vec<String> {
     let (clusters, needed) = {
         let fleet = state.fleet();
@@ -44,7 +54,7 @@ async fn find(state: &Arc<State>, pools: &BTreeSet<String>) -> Vec<String> {
         let clusters = fleet.clusters.values().filter(|it| is_own(&it.name));
         let settings = |it: &Cluster| Cluster {
             name: it.name.clone(),
-            spec: it.spec.clone(),
+            spec: it.spec_when_ready(),
             ..Cluster::default()
         };
         (Vec::from_iter(clusters.map(settings)), BTreeSet::from_iter(needed))
@@ -56,6 +66,7 @@ async fn find(state: &Arc<State>, pools: &BTreeSet<String>) -> Vec<String> {
             missing.map(|name| format!("the command {name} is not installed")).collect()
         }
     };
+    problems.extend(missing_password_key(state, pools));
     let shared = state.clone();
     let secrets = tokio::task::spawn_blocking(move || missing_secrets(&shared, &clusters)).await;
     problems.extend(secrets.unwrap_or_else(|panic| vec![panic.to_string()]));

@@ -84,7 +84,7 @@ fn request_names_no_path_or_program() {
     let private = write_private_program(&server);
     let mut changes = vec![
         json!({ "command": "par", "words": [private] }),
-        json!({ "command": "delete", "arguments": { "confirm": "idle" } }),
+        json!({ "command": "delete", "arguments": { "confirm": private } }),
     ];
     for path in [private.as_str(), "../private", "./private"] {
         changes.extend([command(path), json!({ "strategy": path })]);
