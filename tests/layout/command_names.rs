@@ -40,10 +40,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("engine/src/prepare/strategy_facts.rs", "seeds"),
     ("runner/src/host_calls/action_impact.rs", "assassinate decommission"),
     ("server/src/dashboard/actions.rs", "confirm"),
-    ("server/src/dashboard/pages/cluster_coverage.rs", "backup"),
+    ("server/src/dashboard/pages/cluster_coverage.rs", "backup backups"),
+    ("server/src/dashboard/routes.rs", "backups"),
     ("server/src/files/retention.rs", "cleanup"),
     ("server/src/store/migrate.rs", "snapshot"),
     ("cli/src/help.rs", "dry-run"),
+    ("cli/src/args/database.rs", "backup restore"),
+    ("cli/src/verbs/server_backup.rs", "encrypt-key-from"),
 ];
 
 /// Names that the host also has for verbs and flags of its own.

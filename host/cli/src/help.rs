@@ -28,14 +28,14 @@ use std::{ffi::OsString, io::IsTerminal};
 const MAX_WIDTH: usize = 100;
 
 /// The verbs of the server. They share one line too.
-const SERVER_VERBS: [&str; 10] = [
+const SERVER_VERBS: [&str; 12] = [
     "serve", "server", "shell", "schedule", "queue", "suspend", "findings", "check-in", "token",
-    "audit",
+    "audit", "login", "logout",
 ];
 
 /// The end of the help of each verb that needs a server.
 const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n\
-                           Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token.\n";
+                           Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token, or log in.\n";
 
 /// The shared flags that a command's help shows, in this order.
 const COMMON_FLAGS: [&str; 13] = [
@@ -55,7 +55,7 @@ const COMMON_FLAGS: [&str; 13] = [
 ];
 
 /// The shared flags in the help of `create`.
-const CREATION_FLAGS: [&str; 4] = ["provider", "provider-setting", "sudo", "dry-run"];
+const CREATION_FLAGS: [&str; 3] = ["provider", "sudo", "dry-run"];
 
 /// The shared flags in the help of other commands that use a provider. They have many of their own.
 const MACHINE_FLAGS: [&str; 4] = ["cluster", "provider-setting", "dry-run", "detach"];
@@ -212,6 +212,9 @@ pub(crate) fn command_page(
     let names: &[&str] = match verb.as_str() {
         _ if manifest.is_some_and(|manifest| manifest.help.shows_impact) => &with_impact,
         "cluster add" | "cluster set" => &COMMON_SETTINGS,
+        "cluster template add" | "cluster template set" => {
+            &["provider", "provider-setting", "ssh-username", "ssh-identity-file", "sudo", "store"]
+        }
         _ if is_shown("provider") && !is_shown("cluster") => &CREATION_FLAGS,
         _ if is_shown("provider") => &MACHINE_FLAGS,
         _ if !headed.is_empty() => &FEW_FLAGS,
@@ -232,9 +235,10 @@ pub(crate) fn command_page(
     if common.len() < shared.len() {
         page.push_str("\nAll other options (SSH, JMX, CQL, order, quorum): quorate help options\n");
     }
+    let is_local = |verb: &String| crate::args::ServersVerb::LOCAL.contains(&verb.as_str());
     let needs_server =
         |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
-    if path.get(1).is_some_and(needs_server) && path.get(2).is_none_or(|verb| verb != "migrate") {
+    if path.get(1).is_some_and(needs_server) && !path.get(2).is_some_and(is_local) {
         page.push_str(SERVER_NOTE);
     }
     if manifest.is_none() {

@@ -165,7 +165,22 @@ async fn run(words: Vec<OsString>) -> Result<u8, EngineError> {
         Verb::Server(ServerVerb::Server(ServersVerb::Migrate { database, format })) => {
             verbs::database::migrate(&database, format).await
         }
-        Verb::Server(_) => {
+        Verb::Server(ServerVerb::Server(ServersVerb::Backup {
+            place,
+            with_secrets,
+            database,
+            format,
+        })) => verbs::server_backup::back_up((&place, with_secrets), &database, format).await,
+        Verb::Server(ServerVerb::Server(ServersVerb::Restore { place, database, format })) => {
+            verbs::server_backup::restore(&place, &database, format).await
+        }
+        Verb::Server(verb) => {
+            if let ServerVerb::Audit(audit) = verb
+                && let Some(args::AuditVerb::Verify { head, files, format }) = audit.verb
+                && !files.is_empty()
+            {
+                return remote::audit_verify::run(None, &files, head, format);
+            }
             let verb = command_line::first_word(&words);
             Err(EngineError::usage(format!("`{verb}` needs a server"))
                 .hint("add --server URL, or set QUORATE_SERVER; `quorate serve` runs a server"))

@@ -25,6 +25,7 @@ mod repairs;
 mod schedule;
 mod secret_reference;
 mod serve;
+mod server_backup;
 mod server_verbs;
 mod setting_flags;
 mod shell;
@@ -35,8 +36,8 @@ mod verbs;
 mod windows;
 
 pub(crate) use cluster::{
-    CLUSTER_VARIABLE, ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb,
-    cluster_of_variable, overridden_settings,
+    CLUSTER_VARIABLE, ClusterArgs, ClusterChoice, ClusterEditArgs, ClusterVerb, TemplateEditArgs,
+    TemplateVerb, cluster_of_variable, overridden_settings,
 };
 pub(crate) use cql::CqlArgs;
 pub(crate) use cql_verbs::{ConnectionArgs, StatementArgs, StressArgs};
@@ -67,6 +68,7 @@ pub(crate) use provider::ProviderArgs;
 pub(crate) use repairs::{RepairStatusArgs, RepairsArgs, RepairsVerb};
 pub(crate) use schedule::{ScheduleAddArgs, ScheduleVerb};
 pub(crate) use serve::ServeArgs;
+pub(crate) use server_backup::{BackupPlaceArgs, BackupScheduleArgs};
 pub(crate) use server_verbs::{
     AuditArgs, AuditVerb, ChainHead, QueueArgs, QueueVerb, ServerVerb, SuspendArgs,
 };

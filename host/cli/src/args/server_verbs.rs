@@ -8,6 +8,7 @@ use super::{
 };
 use clap::{Args, Subcommand};
 use quorate_fleet::check_digest;
+use std::path::PathBuf;
 
 /// The verbs that exist only with `--server`.
 #[derive(Clone, Debug, Subcommand)]
@@ -27,9 +28,17 @@ pub(crate) enum ServerVerb {
     /// Create, list and revoke a server's tokens
     #[command(subcommand)]
     Token(TokenVerb),
-    /// Show or verify a server's audit log
-    Audit(AuditArgs),
-    /// List and drain the servers of a database, or move one to PostgreSQL
+    /// Log in to a server by single sign-on; the browser may be elsewhere
+    Login,
+    /// End the login that `login` has saved
+    Logout {
+        /// As an admin, end all logins of this person instead
+        #[arg(long, value_name = "NAME")]
+        person: Option<String>,
+    },
+    /// Search, verify or archive the audit log
+    Audit(Box<AuditArgs>),
+    /// List, drain, back up and restore servers, or move one to PostgreSQL
     #[command(subcommand)]
     Server(ServersVerb),
 }
@@ -92,6 +101,24 @@ pub(crate) struct AuditArgs {
     /// Show the newest N entries
     #[arg(long, value_name = "N", default_value = "50", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) limit: u64,
+    /// Only those of this token or person
+    #[arg(long, value_name = "NAME")]
+    pub(crate) by: Option<String>,
+    /// Only those of this cluster
+    #[arg(short = 'c', long = "cluster", value_name = "NAME")]
+    pub(crate) name: Option<String>,
+    /// Only kinds that begin with this, such as token or refused
+    #[arg(long)]
+    pub(crate) kind: Option<String>,
+    /// Only those that contain this, in any case
+    #[arg(long)]
+    pub(crate) text: Option<String>,
+    /// Only those since this date in UTC, or an age such as 7d
+    #[arg(long, value_name = "WHEN", value_parser = check_time)]
+    pub(crate) since: Option<String>,
+    /// Only those before this date in UTC, or this age
+    #[arg(long, value_name = "WHEN", value_parser = check_time)]
+    pub(crate) until: Option<String>,
     #[command(flatten)]
     pub(crate) format: FormatArg,
     #[command(subcommand)]
@@ -106,13 +133,33 @@ pub(crate) enum AuditVerb {
         /// Also require this entry, from an earlier check or a webhook
         #[arg(long, value_name = "SEQ:HASH", value_parser = parse_head)]
         head: Option<ChainHead>,
+        /// Archives to check first; without a server, only they are checked
+        #[arg(value_name = "FILE")]
+        files: Vec<PathBuf>,
+        #[command(flatten)]
+        format: FormatArg,
+    },
+    /// Move old entries from the server into a file on this machine
+    Archive {
+        /// The new file; give the same one again after an interruption
+        file: PathBuf,
+        /// Move the entries before this date in UTC, or this age
+        #[arg(long, value_name = "WHEN", default_value = "90d", value_parser = check_time)]
+        until: String,
+        /// Move the entries up to this one instead
+        #[arg(long, value_name = "SEQ:HASH", value_parser = parse_head, conflicts_with = "until")]
+        head: Option<ChainHead>,
         #[command(flatten)]
         format: FormatArg,
     },
 }
 
+fn check_time(text: &str) -> Result<String, &'static str> {
+    quorate_server::parse_audit_time(text, 0).map(|_| text.into())
+}
+
 /// The number and the hash of an audit entry. The hash covers all entries up to that one.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainHead {
     pub(crate) seq: u64,
     pub(crate) hash: String,

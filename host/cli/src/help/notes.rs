@@ -14,6 +14,11 @@ instead: `sudo systemctl enable --now quorate`. It then uses /var/lib/quorate in
 place of ~/.quorate.
 ";
 
+const FIRST_START: &str = "
+The server needs its own copy of each cluster, and of the SSH files.
+`quorate schedule --help` has the first steps.
+";
+
 const PROTECTION: &str = "
 On a local cluster, --protect applies only to those who use the same cluster
 file. To protect a cluster for a whole team, set it on a server (--server URL).
@@ -26,7 +31,8 @@ For the disks and the load of every node, run `quorate node show -c NAME`.
 /// Returns the note of a built-in verb; empty if it has none.
 pub(super) fn note_of(verb: &str) -> &'static str {
     match verb {
-        "serve" | "schedule" | "schedule add" => FIRST_SCHEDULE,
+        "serve" => FIRST_START,
+        "schedule" | "schedule add" => FIRST_SCHEDULE,
         "cluster add" | "cluster set" => PROTECTION,
         "health" => DISKS,
         _ => "",

@@ -41,9 +41,10 @@ pub(crate) fn select_server(
     };
     let verb = first_word(&words);
     let is_authoring = |word: &OsString| AUTHORING_VERBS.iter().any(|it| word == it);
+    let is_local = |word: &OsString| crate::args::ServersVerb::LOCAL.iter().any(|own| word == own);
     if LOCAL_VERBS.contains(&verb)
         || verb == "plugin" && words.get(2).is_some_and(is_authoring)
-        || verb == "server" && words.get(2).is_some_and(|word| word == "migrate")
+        || verb == "server" && words.get(2).is_some_and(is_local)
     {
         // An alias may add the flag to every line, and these two verbs only print text.
         let is_harmless = ["completions", "man"].contains(&verb);

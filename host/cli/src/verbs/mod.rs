@@ -28,6 +28,7 @@ pub(crate) mod repairs;
 pub(crate) mod resume;
 pub(crate) mod serve;
 mod serve_demo;
+pub(crate) mod server_backup;
 pub(crate) mod set;
 pub(crate) mod show;
 pub(crate) mod skip;

@@ -1,7 +1,7 @@
 //! The server's files in the home directory.
 //!
 //! ```text
-//! HOME/secrets/              keys, known_hosts and passwords; REST cannot write here
+//! HOME/secrets/              keys, known_hosts and passwords; REST cannot upload here
 //! HOME/secrets/arguments/    the values of secret arguments, in CLUSTER/COMMAND/
 //! HOME/server/server.db      the journal, unless it is in PostgreSQL
 //! HOME/server/database.json  in that case, which database has it
@@ -18,6 +18,9 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
+
+/// The directory with the files that a restore has not yet put in place.
+pub(crate) const UNFINISHED_RESTORE: &str = "server/restoring";
 
 /// A child of a killed server can hold its lock for a moment.
 const LOCK_TRIES: u32 = 20;
@@ -36,9 +39,24 @@ pub(crate) fn file_error(path: &Path, error: impl std::fmt::Display) -> EngineEr
     EngineError::unreadable(format!("cannot use {}: {error}", path.display()))
 }
 
+/// Refuses a home directory that has only a part of a restored server.
+pub(crate) fn check_restore_has_ended(home: &Path) -> Result<(), EngineError> {
+    if !home.join(UNFINISHED_RESTORE).exists() {
+        return Ok(());
+    }
+    Err(EngineError::not_started(format!("a restore into {} has not finished", home.display()))
+        .hint("run the same `quorate server restore` again"))
+}
+
 impl Directories {
     /// Creates the directories, and takes the lock.
     pub(crate) async fn open(home: &Home) -> Result<Self, EngineError> {
+        let directories = Self::open_for_restore(home).await?;
+        check_restore_has_ended(home.root()).map(|()| directories)
+    }
+
+    /// Like [`open`](Self::open), but accepts an unfinished restore.
+    pub(crate) async fn open_for_restore(home: &Home) -> Result<Self, EngineError> {
         let (server, secrets) = (home.root().join("server"), home.root().join("secrets"));
         let blobs = server.join("blobs");
         for path in [&blobs, &secrets] {
@@ -71,8 +89,9 @@ impl Directories {
     }
 
     /// Returns the absolute path of a file in the directory of secrets. Refuses a link that leads
-    /// out of it.
+    /// out of it. Writes a derived password that this server does not have yet.
     pub(crate) fn secret(&self, name: &str) -> Result<String, String> {
+        super::passwords::provide(&self.secrets, name)?;
         let directory =
             cap_std::fs::Dir::open_ambient_dir(&self.secrets, cap_std::ambient_authority());
         match directory.and_then(|directory| directory.metadata(name)) {

@@ -54,6 +54,8 @@ impl Fleet {
         holds.extend(self.blind_hold(cluster));
         holds.extend(self.breaker());
         holds.extend(suspension_hold(cluster, now));
+        let unreviewed = self.check_is_reviewed().err();
+        holds.extend(unreviewed.map(|refusal| Hold::new(HoldKind::Suspended, refusal.message)));
         holds.extend(window_hold(cluster, now));
         holds.extend(self.busy_hold(finding));
         holds.extend(self.start_hold(cluster, &settings, now));

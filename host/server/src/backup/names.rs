@@ -1,0 +1,82 @@
+//! The names of backups in a store: `quorate-server-SERIES-2031-01-01T020000Z.tar.zst`.
+//!
+//! The scheduled backups of one database are a series. So a server never deletes the backups of
+//! another, nor does an empty server that has started in the place of a lost one.
+use quorate_engine::EngineError;
+use quorate_views::{parse_date_time, timestamp};
+use std::collections::BTreeMap;
+
+const PREFIX: &str = "quorate-server-";
+const PLAIN_SUFFIX: &str = ".tar.zst";
+const ENCRYPTED_SUFFIX: &str = ".tar.zst.bin";
+
+/// The series of `server backup`, which nothing deletes.
+pub(super) const MANUAL_SERIES: &str = "manual";
+
+/// A backup in a store. Older ones sort first.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StoredBackup {
+    /// Its start, in milliseconds since 1970.
+    pub(super) at: u64,
+    pub(super) series: String,
+    pub(super) name: String,
+}
+
+/// Returns a name without its suffix; `None` if it has not the suffix of a backup.
+pub(super) fn stem(name: &str) -> Option<&str> {
+    name.strip_suffix(PLAIN_SUFFIX).or_else(|| name.strip_suffix(ENCRYPTED_SUFFIX))
+}
+
+pub(super) fn file_name(series: &str, at: u64, is_encrypted: bool) -> String {
+    let suffix = if is_encrypted { ENCRYPTED_SUFFIX } else { PLAIN_SUFFIX };
+    format!("{PREFIX}{series}-{:.17}Z{suffix}", timestamp(at).replace(':', ""))
+}
+
+impl StoredBackup {
+    /// Returns `None` for any name that [`file_name`] has not made.
+    pub(super) fn parse(name: &str) -> Option<Self> {
+        let (series, time) = stem(name)?.strip_prefix(PREFIX)?.split_once('-')?;
+        let at = parse_date_time(&[time.get(..13)?, time.get(13..15)?, time.get(15..)?].join(":"))?;
+        let is_exact = name == file_name(series, at, name.ends_with(ENCRYPTED_SUFFIX));
+        is_exact.then(|| Self { at, series: series.into(), name: name.into() })
+    }
+}
+
+/// Returns the name of the newest backup, if the store has those of only one server.
+pub(super) fn newest(oldest_first: &[StoredBackup]) -> Result<&str, EngineError> {
+    let by_series =
+        BTreeMap::from_iter(oldest_first.iter().map(|backup| (&*backup.series, &backup.name)));
+    if by_series.keys().filter(|series| **series != MANUAL_SERIES).count() > 1 {
+        return Err(EngineError::usage("the store has the backups of several servers")
+            .hint("append one of these names to the store; each is the newest of its server:")
+            .hints(by_series.values()));
+    }
+    oldest_first.last().map(|backup| &*backup.name).ok_or_else(|| {
+        EngineError::not_started("the store has no backup of a server")
+            .hint("check the store, or give the path of the file")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_exact_names_are_backups() {
+        let name = file_name("a1", 3_723_999, true);
+        assert_eq!(name, "quorate-server-a1-1970-01-01T010203Z.tar.zst.bin");
+        assert_eq!(StoredBackup::parse(&name).unwrap().at, 3_723_000);
+        for (part, other) in [("Z", ""), ("Z", "Z-copy"), (".bin", ".old"), ("0102", "é")] {
+            assert_eq!(StoredBackup::parse(&name.replace(part, other)), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn newest_needs_a_single_server() {
+        let all = [("a", 1_000), (MANUAL_SERIES, 2_000), ("b", 3_000)]
+            .map(|(series, at)| StoredBackup::parse(&file_name(series, at, false)).unwrap());
+        assert_eq!(newest(&all[..2]).unwrap(), all[1].name);
+        assert!(newest(&all).unwrap_err().hints.contains(&all[0].name));
+        assert!(newest(&[]).is_err());
+    }
+}

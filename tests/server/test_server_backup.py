@@ -1,0 +1,47 @@
+"""The server's own backups through the command line, with PostgreSQL, rclone and a key."""
+
+from __future__ import annotations
+
+import secrets
+
+from tests.server.ground import Ground, add_idle_cluster, upload
+from tests.server.test_databases import expect_refusal
+
+
+def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -> None:
+    postgres, store = ground.postgres, ground.directory / "bucket"
+    used, empty = postgres.options(ground.database), postgres.options("restored")
+    postgres.create_database("restored")
+    for name in ("old", "new"):
+        (ground.directory / name).mkdir()
+    schedule = ["--backup-to", "own:bucket", "--backup-key-from", "env:KEY", "--backup-cron", "@every 1d"]
+    old = ground.server_in(ground.directory / "old", *used, *schedule)
+    new = ground.server_in(ground.directory / "new", *empty)
+    for server in (old, new):
+        server.write_secret("rclone.conf", f"[own]\ntype = alias\nremote = {ground.directory}\n")
+    key, with_key = secrets.token_hex(), ["--encrypt-key-from", "env:KEY"]
+    old.variables = {"KEY": key}
+    old.write_secret("password", "private")
+    file = "own:bucket/now.tar.zst"
+    with old:
+        old.wait_for_log("backed up the server to own:bucket/")
+        add_idle_cluster(old.admin, "idle")
+        upload(old.admin, bytes(range(256)))
+        expect_refusal(old.run("server", "backup", file), "--database")
+        done = old.run("server", "backup", file, *used, *with_key, KEY=key)
+        assert done.returncode == 0, done
+    assert [path.read_bytes()[:6] for path in store.iterdir()] == [b"RCLONE"] * 2
+
+    expect_refusal(new.run("server", "restore", "own:bucket", *empty), "is encrypted")
+    restore = ["server", "restore", file, *with_key]
+    expect_refusal(new.run(*restore, *empty, KEY=key[::-1]), "wrong key")
+    expect_refusal(new.run(*restore, *used, KEY=key), "a server has used it")
+    done = new.run(*restore, *empty, KEY=key)
+    assert "restored 1 cluster" in done.stdout, done
+    assert (new.secrets / "password").read_text() == "private"
+    assert postgres.sql("SELECT encode(bytes, 'hex') FROM file_piece", "restored") == [bytes(range(256)).hex()]
+    with new:
+        login = {"QUORATE_SERVER": new.url, "QUORATE_TOKEN_FILE": str(new.home / "server/admin-token")}
+        assert "The server is suspended" in new.run("server", "review", **login).stdout
+        assert "works again" in new.run("server", "review", "--accept", **login).stdout
+        assert new.run("audit", "verify", **login).returncode == 0
