@@ -39,6 +39,11 @@ class Setup:
         listen = f"127.0.0.1:{reserve_port()}"
         return self.stack.enter_context(Server(self.quorate, self.directory, *options, listen=listen))
 
+    def store(self) -> dict[str, str]:
+        """Returns the setting of a directory for backups."""
+        (self.directory / "store").mkdir(exist_ok=True)
+        return {"store": f"file://{self.directory}/store"}
+
     def simulate(self, name: str, dcs: int = 1, nodes_per_rack: int = 1, version: str = "4.1") -> SimulatedCluster:
         cluster = SimulatedCluster(self.quorate, self.directory, name)
         cluster.shape = ["--dcs", str(dcs), "--nodes", str(nodes_per_rack), "--cassandra-version", version]
@@ -52,7 +57,8 @@ def for_tests(setup: Setup) -> Server:
     (server.home / "commands").mkdir(mode=0o700, exist_ok=True)
     (server.home / "commands/greet.sh").write_text(SCRIPT)
     for cluster in simulated:
-        server.add_cluster(cluster, {"env": clusters[cluster.name]}, FAST)
+        store = setup.store() if cluster.name == "lab" else {}
+        server.add_cluster(cluster, {"env": clusters[cluster.name]}, FAST | store)
     return server
 
 
@@ -67,7 +73,7 @@ def for_screenshots(setup: Setup) -> Server:
     ]
     server = setup.server("--probe-interval", "2s")
     for cluster, env, region in clusters:
-        server.add_cluster(cluster, {"env": env, "region": region}, {"stable": "3s"})
+        server.add_cluster(cluster, {"env": env, "region": region}, {"stable": "3s"} | setup.store())
     return server
 
 

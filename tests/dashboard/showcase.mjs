@@ -1,6 +1,26 @@
 // Fills the server of the screenshots with schedules, jobs and faults.
 import { api, createToken, submit, waitFor, waitForTask } from "./browser.mjs";
 
+/** Gives a cluster backups, a snapshot, a finished repair and a running one. Returns a node's address. */
+export async function fillHistory(cluster) {
+  const run = async (command, given) => {
+    const id = await submit(cluster, { command, arguments: given });
+    await waitForTask(id);
+    return id;
+  };
+  const kept = await run("backup", { label: "before-upgrade" });
+  await run("backups", { action: "pin", tag: `before-upgrade-${kept}` });
+  await run("backup", { label: "nightly" });
+  await run("backups", { action: "verify" });
+  await run("backup", { label: "hourly", table: "shop.orders" });
+  await run("backup", { label: "nightly" });
+  await run("snapshot", { tag: "before-migration" });
+  await run("repair", { segments: "1" });
+  const repair = await submit(cluster, { command: "repair", arguments: { table: "shop", segments: "100", intensity: "0.25" } });
+  await waitFor("the repair to advance", async () => (await api("GET", `tasks/${repair}`)).job?.total_percent >= 5);
+  return (await api("GET", `clusters/${cluster}`)).nodes[0].address;
+}
+
 /** Returns the ids of a running restart and of a finished job, and an operator's token. */
 export async function fillShowcase() {
   const schedule = (name, cluster, request, cron, more = {}) =>

@@ -7,22 +7,28 @@ mod check_ins;
 mod clusters;
 mod cql_requests;
 mod findings;
+mod groups;
 mod idempotency;
 mod inspection;
 mod job_details;
 mod openapi;
+mod people;
 mod plugins;
 mod query;
 mod queues;
+mod restore_review;
 mod route;
 mod routes;
 mod schedules;
 mod schemas;
 mod servers;
+mod stored_backups;
 mod task_control;
 mod task_stream;
 mod tasks;
+mod templates;
 mod token_admin;
+mod token_work;
 
 use crate::{
     http::{
@@ -41,7 +47,7 @@ use call::{Call, Payload};
 use hyper::{Method, Request, StatusCode, body::Incoming, header};
 use idempotency::KeysInUse;
 use query::Query;
-use quorate_fleet::{Record, Token};
+use quorate_fleet::Token;
 use quorate_ports::BoxFuture;
 use route::{Access, Action, Input, Route, RouteHandler};
 use routes::ROUTES;
@@ -66,8 +72,6 @@ pub(crate) struct Api {
     requests: RateLimit,
     /// Requests without a valid token, by address.
     failed_logins: RateLimit,
-    /// Audit records of refusals, by token. All callers without one share a bucket.
-    refusals: RateLimit,
     /// Check-ins that change a report, by machine.
     reports: RateLimit,
     keys: KeysInUse,
@@ -100,6 +104,7 @@ impl Handler for Api {
                 Action::Live => Reply::bytes("text/plain", "ok\n"),
                 Action::Ready => self.readiness().unwrap_or_else(Reply::from),
                 Action::Document => Reply::bytes("application/json", self.document.clone()),
+                Action::LogIn => self.log_in(request, &peer).await.unwrap_or_else(Reply::from),
                 Action::CheckIn => {
                     self.check_in(route, request, &peer).await.unwrap_or_else(Reply::from)
                 }
@@ -152,7 +157,6 @@ impl Api {
             state,
             requests: RateLimit::new(rate, 2.0 * rate),
             failed_logins: RateLimit::new(rate / 10.0, rate / 5.0 + 1.0),
-            refusals: RateLimit::new(0.1, 20.0),
             reports: RateLimit::new(1.0 / 60.0, 5.0),
             keys: KeysInUse::default(),
             inspections: Arc::new(Semaphore::new(MAX_INSPECTIONS)),
@@ -193,6 +197,16 @@ impl Api {
         }
     }
 
+    /// Answers `quorate login`, which has no token yet.
+    async fn log_in(&self, request: Request<Incoming>, peer: &Peer) -> Result<Reply, Problem> {
+        if !self.failed_logins.allows(&peer.address.to_string(), Instant::now()) {
+            return Err(too_many("too many requests without a valid token"));
+        }
+        Query::parse(request.uri().query().unwrap_or_default(), &[])?;
+        let body = BodyReader::read_all(request.into_body()).await?;
+        people::log_in(&self.state, &body, peer).await
+    }
+
     /// Answers a machine, which has a key of its own instead of a token.
     async fn check_in(
         &self,
@@ -200,6 +214,10 @@ impl Api {
         request: Request<Incoming>,
         peer: &Peer,
     ) -> Result<Reply, Problem> {
+        let reviewed = self.state.fleet().check_is_reviewed();
+        // With this status, the machine tries again.
+        reviewed
+            .map_err(|why| Problem { status: StatusCode::SERVICE_UNAVAILABLE, ..why.into() })?;
         let (head, body) = request.into_parts();
         let credentials = match check_ins::authenticate(&self.state, &head.headers) {
             Ok(credentials) => credentials,
@@ -242,6 +260,7 @@ impl Api {
         let result = async {
             let token = self.limit_rate(token, peer)?;
             access.check(&token)?;
+            restore_review::check_request(&self.state.fleet(), route, &token)?;
             self.run((route, names), handler, token, request).await
         };
         let result = result.await;
@@ -266,11 +285,14 @@ impl Api {
             (Input::Json(_) | Input::OptionalJson(_), RequestBody::Incoming(body)) => {
                 Payload::Json(BodyReader::read_all(body).await?)
             }
-            (Input::Bytes, RequestBody::Incoming(body)) => Payload::Stream(Some(body).into()),
+            (Input::Bytes, RequestBody::Incoming(body)) => {
+                Payload::Stream(Arc::new(Some(body).into()))
+            }
         };
         let mut call = Call {
             state: self.state.clone(),
             inspections: self.inspections.clone(),
+            all_groups: token.clone(),
             token,
             names,
             query,
@@ -279,15 +301,13 @@ impl Api {
             reply_key: None,
             has_provisional_reply: Arc::default(),
         };
-        if route.method != "POST" {
-            return handler(call).await;
+        if route.method == "POST" {
+            call.reply_key = idempotency::key_of(&call, head.uri.path())?;
         }
-        call.reply_key = idempotency::key_of(&call, head.uri.path())?;
-        self.keys.run_once(call, handler).await
+        groups::run(call, route, handler, &self.keys).await
     }
 
-    /// Records a request that was refused for its token. The rate is limited, or a stranger could
-    /// fill the disk.
+    /// Records a request that was refused for its token.
     pub(crate) async fn audit_refusal(
         &self,
         (method, route): (&str, &str),
@@ -295,18 +315,9 @@ impl Api {
         by: Option<String>,
         peer: &Peer,
     ) {
-        let is_denied = matches!(problem.status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
-        if !is_denied || !self.refusals.allows(by.as_deref().unwrap_or_default(), Instant::now()) {
-            return;
+        if matches!(problem.status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
+            let caller = (by, peer.address.to_string());
+            crate::audit::note_refusal(&self.state, (method, route), problem, caller).await;
         }
-        let record = Record::Refused {
-            method: method.into(),
-            route: route.into(),
-            status: problem.status.as_u16(),
-            code: problem.code.into(),
-            peer: peer.address.to_string(),
-        };
-        // The request is refused whether or not this is written, and a failure is logged.
-        let _ = self.state.commit(by, |_, _| Ok((vec![record].into(), ()))).await;
     }
 }

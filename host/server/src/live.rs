@@ -1,12 +1,19 @@
 //! What the server knows only while it runs: events for watchers, and the latest measurements.
+pub(crate) mod backup_list;
 pub(crate) mod coverage_snapshot;
 pub(crate) mod cql_slots;
+pub(crate) mod refusals;
 pub(crate) mod ring_snapshot;
+pub(crate) mod shared_reads;
 pub(crate) mod watchers;
 
+use backup_list::BackupList;
 use coverage_snapshot::CoverageSnapshot;
+use quorate_contract::Manifest;
 use quorate_engine::TableList;
+use quorate_views::{NodeLog, NodeReport};
 use ring_snapshot::RingSnapshot;
+use shared_reads::SharedReads;
 use std::{
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -48,6 +55,11 @@ pub(crate) type TableRead = (Arc<RingSnapshot>, TableList);
 #[derive(Default)]
 pub(crate) struct Live {
     watchers: Mutex<Watchers>,
+    /// Wakes the deletion of archived entries.
+    pub(crate) archived: Notify,
+    pub(crate) refusals: Mutex<refusals::Refusals>,
+    /// The start of the newest scheduled backup of the server, if this server makes them.
+    pub(crate) server_backup_at: Mutex<Option<u64>>,
     /// By cluster, and then by task.
     pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, UnavailableNodes>>>,
     /// By cluster, and then by address.
@@ -64,6 +76,10 @@ pub(crate) struct Live {
     pub(crate) coverage: Mutex<HashMap<String, Arc<CoverageSnapshot>>>,
     /// The clusters whose history the coverage monitor has to read again, with any new tables.
     pub(crate) stale_histories: Mutex<BTreeMap<String, Option<TableRead>>>,
+    pub(crate) node_reports: SharedReads<Arc<NodeReport>>,
+    pub(crate) node_logs: SharedReads<Arc<NodeLog>>,
+    pub(crate) backup_lists: SharedReads<Arc<BackupList>>,
+    pub(crate) commands: SharedReads<Arc<[Manifest]>>,
     /// Wakes the coverage monitor.
     pub(crate) history_changed: Notify,
     /// Changes when a job makes a step or a ring was read. No record of the server tells of that.
@@ -92,6 +108,13 @@ impl Live {
         let pending = stale.entry(cluster.into()).or_default();
         *pending = tables.or(pending.take());
         self.history_changed.notify_one();
+    }
+
+    /// Makes open pages read a cluster's nodes and its store again.
+    pub(crate) fn expire_readings(&self, cluster: &str) {
+        self.node_reports.expire(cluster);
+        self.node_logs.expire(cluster);
+        self.backup_lists.expire(cluster);
     }
 
     /// Returns `true` if a running job has made the node unavailable.

@@ -1,4 +1,5 @@
 //! From a request to the engine: who asks, the spec they ask for, and the session that runs it.
 pub(crate) mod clients;
+pub(crate) mod readings;
 pub(crate) mod specs;
 pub(crate) mod tokens;

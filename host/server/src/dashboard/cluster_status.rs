@@ -24,9 +24,11 @@ pub(super) enum Condition {
     Overdue,
     NeedsDecision,
     NeedsApproval,
-    CheckFindings,
+    Findings,
     RepairDue,
     Slow,
+    Deleting,
+    Creating,
     Working,
     Maintenance,
     Suspended,
@@ -46,9 +48,11 @@ impl Condition {
             Self::Overdue => Badge(Tone::Warn, "overdue"),
             Self::NeedsDecision => Badge(Tone::Warn, "needs a decision"),
             Self::NeedsApproval => Badge(Tone::Warn, "needs approval"),
-            Self::CheckFindings => Badge(Tone::Warn, "has findings"),
+            Self::Findings => Badge(Tone::Warn, "has findings"),
             Self::RepairDue => Badge(Tone::Warn, "repair due"),
             Self::Slow => Badge(Tone::Warn, "slow"),
+            Self::Deleting => Badge(Tone::Busy, "being deleted"),
+            Self::Creating => Badge(Tone::Busy, "being created"),
             Self::Working => Badge(Tone::Busy, "job running"),
             Self::Maintenance => Badge(Tone::Pause, "in maintenance"),
             Self::Suspended => Badge(Tone::Pause, "suspended"),
@@ -155,6 +159,8 @@ pub(super) struct ClusterStatus<'a> {
     /// Its unfinished tasks.
     pub(super) tasks: Vec<&'a Task>,
     pub(super) schedules: Vec<&'a Schedule>,
+    /// The number of findings of self-healing that wait for a decision.
+    pub(super) open_findings: usize,
 }
 
 impl<'a> ClusterStatus<'a> {
@@ -164,7 +170,10 @@ impl<'a> ClusterStatus<'a> {
         fleet: &'a Fleet,
         clusters: impl Iterator<Item = &'a Cluster>,
     ) -> Vec<Self> {
-        let mut work: HashMap<&str, (Vec<&Task>, Vec<&Schedule>)> = HashMap::new();
+        let mut work: HashMap<&str, (Vec<&Task>, Vec<&Schedule>, usize)> = HashMap::new();
+        for finding in fleet.healing.findings().filter(|finding| finding.state() == "open") {
+            work.entry(&finding.cluster).or_default().2 += 1;
+        }
         for task in fleet.tasks.values() {
             work.entry(&task.cluster).or_default().0.push(task);
         }
@@ -179,7 +188,7 @@ impl<'a> ClusterStatus<'a> {
     fn new(
         state: &State,
         cluster: &'a Cluster,
-        (tasks, schedules): (Vec<&'a Task>, Vec<&'a Schedule>),
+        (tasks, schedules, open_findings): (Vec<&'a Task>, Vec<&'a Schedule>, usize),
     ) -> Self {
         let (live, name) = (&state.live, &cluster.name);
         let (ring, ring_error) = (live.ring(name), lock(&live.ring_errors).get(name).cloned());
@@ -204,18 +213,32 @@ impl<'a> ClusterStatus<'a> {
             (schedules.iter().any(|schedule| schedule.is_overdue), Condition::Overdue),
             (!cluster.repair_alarm.overdue.is_empty(), Condition::Overdue),
             (cluster.is_backup_overdue || cluster.is_drill_overdue, Condition::Overdue),
-            (!cluster.check_alarms.is_empty(), Condition::CheckFindings),
+            (!cluster.check_alarms.is_empty() || open_findings > 0, Condition::Findings),
             (!cluster.repair_alarm.due.is_empty(), Condition::RepairDue),
             (has_task(|it| it.approval.is_some()), Condition::NeedsApproval),
             (has_task(|it| it.phase == Phase::Running), Condition::Working),
             (cluster.suspension.is_some(), Condition::Suspended),
+            (cluster.life.deletion.is_some(), Condition::Deleting),
+            (cluster.life.creation.is_some(), Condition::Creating),
+            // Its creation or deletion has failed, or was cancelled.
+            (!cluster.life.is_ready() && tasks.is_empty(), Condition::NeedsDecision),
             (nodes.is_empty(), Condition::Checking),
             (!state.leads(cluster), Condition::Elsewhere),
         ];
         let own = own.into_iter().filter_map(|(applies, condition)| applies.then_some(condition));
         let condition = own.chain(nodes.values().map(|node| node.judge().0)).min();
         let condition = condition.unwrap_or(Condition::Healthy);
-        Self { cluster, condition, nodes, ring, ring_error, tolerance, tasks, schedules }
+        Self {
+            cluster,
+            condition,
+            nodes,
+            ring,
+            ring_error,
+            tolerance,
+            tasks,
+            schedules,
+            open_findings,
+        }
     }
 
     pub(super) fn available_count(&self) -> usize {

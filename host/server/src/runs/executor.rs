@@ -3,7 +3,7 @@
 //! A task's id is its job's, and the job's journal alone says what has happened. So the job is
 //! launched only if it does not exist, whatever the server knew before a crash.
 use super::{
-    brake,
+    brake, cluster_changes,
     job_observer::observer,
     job_report::{has_unfinished_run, report},
 };
@@ -20,7 +20,7 @@ use crate::{
 use quorate_engine::{
     ContinueRequest, EngineError, EngineErrorCode, EngineErrorKind, Session, StopRequest,
 };
-use quorate_fleet::{Cluster, Fleet, RefusalCause, RunOutcome, Task};
+use quorate_fleet::{Cluster, ClusterOutcome, Fleet, RefusalCause, RunOutcome, Task};
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
@@ -42,9 +42,11 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
     state.live.watchers().start_backlog(&task.id, Instant::now());
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
-    let outcome =
-        outcome.unwrap_or_else(|_| RunOutcome::Interrupted(*Problem::internal().error, None));
+    let outcome = outcome.unwrap_or_else(|_| {
+        (Some(RunOutcome::Interrupted(*Problem::internal().error, None)), ClusterOutcome::Unchanged)
+    });
     state.live.reload_history(&task.cluster, None);
+    state.live.expire_readings(&task.cluster);
     let store = state.session.shared_store();
     let is_rolled_back = store.is_some_and(|it| it.take_rollback(&JobId(task.id.clone())));
     while state.lifecycle() != Lifecycle::Exiting {
@@ -53,7 +55,7 @@ pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiv
             let records = match fleet.tasks.get(&started.id).filter(|it| it.is_in_try_of(&started))
             {
                 Some(_) if is_rolled_back => fleet.stop_after_rollback(0),
-                Some(it) => fleet.finish_try(&it.id, outcome, now),
+                Some(it) => fleet.finish_cluster_try(it, outcome, now),
                 // A takeover has ended the try, or a write that seemed to fail has.
                 None => Vec::new(),
             };
@@ -100,7 +102,40 @@ struct Attempt {
 }
 
 impl Attempt {
-    async fn run(self, stop: watch::Receiver<StopRequest>) -> RunOutcome {
+    /// Returns the outcomes for the task and its cluster. A task may be done without a job.
+    async fn run(self, stop: watch::Receiver<StopRequest>) -> (Option<RunOutcome>, ClusterOutcome) {
+        let task = &self.task;
+        let is_half_created = |cluster: &Cluster| cluster.life.creation.is_some();
+        let is_new = self.state.fleet().clusters.get(&task.cluster).is_some_and(is_half_created);
+        let outcome = if is_new && task.deletes_cluster {
+            match self.delete_machines(&stop).await {
+                Ok(()) => return (None, ClusterOutcome::Deleted),
+                Err(error) => outcome_without_end(&error, None, *stop.borrow()),
+            }
+        } else {
+            match self.run_job(stop).await {
+                outcome @ RunOutcome::Interrupted(..) => outcome,
+                outcome if !is_new && !task.deletes_cluster => outcome,
+                outcome => match self.view().await {
+                    Ok(view) => {
+                        return (Some(outcome), cluster_changes::outcome(task, view.as_ref()));
+                    }
+                    Err(error) => RunOutcome::Interrupted(task_error(&error), None),
+                },
+            }
+        };
+        (Some(outcome), ClusterOutcome::Unchanged)
+    }
+
+    async fn delete_machines(
+        &self,
+        stop: &watch::Receiver<StopRequest>,
+    ) -> Result<(), EngineError> {
+        let (session, _) = self.open_session(stop.clone()).await?;
+        cluster_changes::delete_machines((&self.state, &session), &self.task, stop).await
+    }
+
+    async fn run_job(&self, stop: watch::Receiver<StopRequest>) -> RunOutcome {
         let before = match self.view().await {
             Ok(view) => view,
             // A journal that cannot be read may hide a node that is down.
@@ -158,6 +193,7 @@ impl Attempt {
         let client = ServerClient::new(state, &task.by, &cluster)
             .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
         state.session.fetch_host_keys(&cluster.spec).await?;
+        cluster_changes::prepare(state, &cluster, task).await?;
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {
             shared.log(&format!("task {id}: {line}"));
@@ -172,7 +208,10 @@ impl Attempt {
         let (task, saved, found) =
             (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
         let known = task.weakenings(cluster).into_iter().collect();
+        let template = cluster.life.template.as_ref();
+        let template = template.and_then(|name| self.state.fleet().templates.get(name).cloned());
         Box::new(move |command, job| {
+            cluster_changes::check_plan(&task, template.as_ref(), job)?;
             let mut risks = specs::planned_risks(&saved, &task.request, job);
             risks.extend(task.request.declared_risks(command));
             if risks.is_subset(&known) {

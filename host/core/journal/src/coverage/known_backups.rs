@@ -107,8 +107,9 @@ impl KnownBackups {
 
     pub(super) fn newest_time(&self) -> Option<u64> {
         let stored = self.0.values().flat_map(|known| known.stores.values());
-        let changes =
-            stored.filter_map(|one| one.damaged_at.max(one.intact_at).max(one.removed_at));
+        let changes = stored.filter_map(|one| {
+            one.damaged_at.max(one.intact_at).max(one.verified_at).max(one.removed_at)
+        });
         changes.max().max(self.0.keys().next_back().copied())
     }
 
@@ -117,6 +118,7 @@ impl KnownBackups {
         self.0.retain(|began_at, _| *began_at <= now);
         for stored in self.0.values_mut().flat_map(|known| known.stores.values_mut()) {
             stored.intact_at.take_if(|at| *at > now);
+            stored.verified_at.take_if(|at| *at > now);
             stored.damaged_at = stored.damaged_at.min(Some(now));
             stored.removed_at = stored.removed_at.min(Some(now));
         }

@@ -43,6 +43,7 @@ async fn tasks_of(context: &PageContext, name: &str) -> Result<Vec<Task>, Proble
 }
 
 pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Problem> {
+    let context = &context.on(name);
     let jobs = match &tasks_of(context, name).await?[..] {
         [] => {
             empty("No jobs yet", "The jobs of this cluster appear here as soon as they are queued.")
@@ -70,8 +71,11 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 }
             }
             .buttons #actions tabindex="-1" {
+                a.button href=(cluster_coverage::backups_path(cluster)) { "Backups" }
+                a.button href=(cluster_coverage::repairs_path(cluster)) { "Repairs" }
                 @if context.is_operator() {
                     (suspend_dialog(context, cluster))
+                    (super::lifecycle::deletion_link(cluster))
                     a.button.primary href={ "/run" (own) } { "Run a command here" }
                 }
             }
@@ -112,6 +116,7 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
         }
         (cluster_coverage::notices(status.cluster))
         (reports::check_notices(status.cluster))
+        (super::lifecycle::state_notice(status.cluster))
         (suspension_notice(context, status.cluster))
     }
 }

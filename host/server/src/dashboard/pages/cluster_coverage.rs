@@ -1,7 +1,7 @@
-//! The part of a cluster's page about its repairs and its last backup.
+//! A cluster's repairs and its last backup, as parts of several pages.
 use crate::{
     dashboard::{
-        fields::query_string,
+        fields::path,
         widgets::{Badge, Tone, card, job_link, notice, relative, sentence, table},
     },
     live::coverage_snapshot::CoverageSnapshot,
@@ -9,11 +9,11 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::Cluster;
 use quorate_journal::coverage::{RepairState, TableStatus};
-use quorate_views::{date_time, drill_text, gc_grace_text, repair_remarks};
+use quorate_views::{RepairStatus, counted, date_time, drill_text, gc_grace_text, repair_remarks};
 use std::collections::BTreeSet;
 
-/// The number of tables on the page.
-const MAX_ROWS: usize = 50;
+/// The number of tables on the cluster's own page.
+const MAX_ROWS: usize = 10;
 
 /// The number of keyspaces that a notice names.
 const MAX_NAMES: usize = 5;
@@ -69,10 +69,67 @@ pub(super) fn notices(cluster: &Cluster) -> Markup {
 }
 
 pub(super) fn render(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
-    html! { (backup(cluster, coverage, now)) (repairs(coverage, now)) }
+    let (status, all) = (&coverage.status, &coverage.status.tables);
+    let backups = html! { a href=(backups_path(cluster)) { "All backups" } };
+    let counts = html! {
+        .summary {
+            @if !all.is_empty() { span.muted { (status.counts_text()) } }
+            a href=(repairs_path(cluster)) { "All tables" }
+        }
+    };
+    let tables = html! {
+        (repair_warnings(status))
+        @if !all.is_empty() { (repair_table(all.iter().take(MAX_ROWS), |_| html! {}, now)) }
+    };
+    html! {
+        (card("backup", "Backup", backups, backup(coverage, now)))
+        (card("repairs", "Repairs", counts, tables))
+    }
 }
 
-fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
+pub(super) fn backups_path(cluster: &Cluster) -> String {
+    path(&["clusters", &cluster.name, "backups"])
+}
+
+pub(super) fn repairs_path(cluster: &Cluster) -> String {
+    path(&["clusters", &cluster.name, "repairs"])
+}
+
+/// Renders the ages of the last repair and of the last backup, for the fleet's table.
+pub(super) fn ages(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
+    let status = &coverage.status;
+    let watched = || status.tables.iter().filter(|row| row.ignored.is_none());
+    let unrepaired = watched().filter(|row| row.repaired_at.is_none()).count();
+    let repair_tone = status.tables.first().map_or(Tone::Idle, |worst| badge(worst.state).0);
+    let is_lost = coverage.history.all_backups_lost_at().is_some();
+    let backup_tone = match (&status.last_backup, coverage.backup_deadline) {
+        _ if is_lost || coverage.is_backup_overdue() => Tone::Bad,
+        (None, _) => Tone::Warn,
+        (Some(_), None) => Tone::Idle,
+        (Some(_), Some(_)) => Tone::Ok,
+    };
+    html! {
+        div { a.mark.(repair_tone) href=(repairs_path(cluster)) { span {
+            @match watched().filter_map(|row| row.repaired_at).min() {
+                Some(at) if unrepaired == 0 => { "repaired " (relative(at, now)) },
+                Some(_) => { (counted(unrepaired, "table")) " not repaired" },
+                None if unrepaired > 0 => "not repaired",
+                None if status.tables_read_at.is_none() => "tables unknown",
+                None => "no repair needed",
+            }
+        } } }
+        div { a.mark.(backup_tone) href=(backups_path(cluster)) { span {
+            @match &status.last_backup {
+                Some(last) => { "backed up " (relative(last.began_at, now)) },
+                None if is_lost => "no backup left",
+                None => "never backed up",
+            }
+        } } }
+    }
+}
+
+/// Renders the sentences about the last backup and the last drill.
+pub(super) fn backup(coverage: &CoverageSnapshot, now: u64) -> Markup {
     let last = &coverage.status.last_backup;
     let badge = match (last, coverage.backup_deadline) {
         _ if coverage.is_backup_overdue() => Badge(Tone::Bad, "overdue"),
@@ -80,7 +137,7 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
         (None, Some(_)) => Badge(Tone::Idle, "new"),
         (Some(_), Some(_)) => Badge(Tone::Ok, "ok"),
     };
-    let body = html! {
+    html! {
         .body { p {
             (badge) " "
             @match last {
@@ -100,9 +157,7 @@ fn backup(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> Markup {
                 None => "No schedule backs up the whole cluster, so it is never overdue.",
             }
         } (drill(coverage, now)) }
-    };
-    let own = query_string([("cluster", cluster.name.as_str())]);
-    card("backup", "Backup", html! { a href={ "/schedules" (own) } { "Schedules" } }, body)
+    }
 }
 
 fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
@@ -134,7 +189,7 @@ fn drill(coverage: &CoverageSnapshot, now: u64) -> Markup {
     }
 }
 
-fn row(status: &TableStatus, now: u64) -> Markup {
+fn row(status: &TableStatus, button: Markup, now: u64) -> Markup {
     let age = |time: Option<u64>| {
         time.map_or_else(|| html! { span.muted { "never" } }, |at| relative(at, now))
     };
@@ -150,16 +205,23 @@ fn row(status: &TableStatus, now: u64) -> Markup {
                 @if let Some(at) = status.deadline { (relative(at, now)) }
             }
             td.wide.muted { (repair_remarks(status, date)) }
+            td.buttons { (button) }
         }
     }
 }
 
-fn repairs(coverage: &CoverageSnapshot, now: u64) -> Markup {
-    let (status, all) = (&coverage.status, &coverage.status.tables);
+pub(super) fn repair_table<'a>(
+    tables: impl Iterator<Item = &'a TableStatus>,
+    button: impl Fn(&TableStatus) -> Markup,
+    now: u64,
+) -> Markup {
+    let head = ["State", "Table", "Last repair", "Last full", "gc_grace", "Deadline", "Note", ""];
+    table(&head, html! { @for status in tables { (row(status, button(status), now)) } })
+}
+
+pub(super) fn repair_warnings(status: &RepairStatus) -> Markup {
     let note = status.unrepaired_note();
-    let head = ["State", "Table", "Last repair", "Last full", "gc_grace", "Deadline", "Note"];
-    let rows = html! { @for status in all.iter().take(MAX_ROWS) { (row(status, now)) } };
-    let body = html! {
+    html! {
         @for warning in status.pace_warning().into_iter().chain(status.schedule_warning.clone()) {
             .body { (notice(Tone::Warn, sentence(&warning))) }
         }
@@ -169,13 +231,5 @@ fn repairs(coverage: &CoverageSnapshot, now: u64) -> Markup {
                 @if let Some(note) = note { p.muted { (note) "." } }
             }
         }
-        @if !all.is_empty() { (table(&head, rows)) }
-    };
-    let counts = html! {
-        span.muted {
-            @if !all.is_empty() { (status.counts_text()) }
-            @if all.len() > MAX_ROWS { "; the first " (MAX_ROWS) " are shown" }
-        }
-    };
-    card("repairs", "Repairs", counts, body)
+    }
 }

@@ -2,7 +2,7 @@
 use super::token_ring;
 use crate::dashboard::{
     cluster_status::{ClusterStatus, NodeStatus, latency_text},
-    fields::query_string,
+    fields::{path, query_string},
     widgets::{Badge, Tone, card, legend, notice, relative, sentence},
 };
 use maud::{Markup, html};
@@ -103,13 +103,31 @@ pub(super) fn render(status: &ClusterStatus<'_>, selected: &str) -> Markup {
     card("nodes", "Nodes", legend(status.nodes.values().map(NodeStatus::badge)), body)
 }
 
-/// Renders all that is known about a node; nothing if the cluster has no such node.
+/// Renders the selected node; nothing if the cluster has no such node.
 pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Markup {
     let Some(node) = status.nodes.get(address) else { return html! {} };
+    let page = path(&["clusters", &status.cluster.name, "nodes", address]);
+    let links = html! {
+        .summary {
+            (node.badge())
+            a.button href=(page) { "Load, disks and actions" }
+            a href="?" { "Close" }
+        }
+    };
+    card("node", address, links, facts(status, address, node, now))
+}
+
+/// Renders what the probes and the ring say about a node.
+pub(super) fn facts(
+    status: &ClusterStatus<'_>,
+    address: &str,
+    node: &NodeStatus<'_>,
+    now: u64,
+) -> Markup {
     let ring = status.ring.as_ref().map(|ring| &ring.overview);
     let mut members = ring.iter().flat_map(|ring| &ring.data_centers).flat_map(|dc| &dc.nodes);
     let member = ring.zip(members.find(|member| member.address == address));
-    let body = html! {
+    html! {
         .body {
             @if let Some(problem) = node.health.and_then(|health| health.problem.as_ref()) {
                 (notice(node.badge().0, sentence(problem)))
@@ -146,6 +164,5 @@ pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Ma
                 }
             }
         }
-    };
-    card("node", address, html! { .summary { (node.badge()) a href="?" { "Close" } } }, body)
+    }
 }

@@ -1,5 +1,8 @@
 //! The first page: all clusters, worst first.
-use super::task_table::{job_summaries, task_table};
+use super::{
+    cluster_coverage::ages,
+    task_table::{job_summaries, task_table},
+};
 use crate::{
     dashboard::{
         cluster_status::{ClusterStatus, Condition, latency_text},
@@ -11,6 +14,7 @@ use crate::{
         },
     },
     problem::Problem,
+    state::State,
     store::TaskFilter,
 };
 use maud::{Markup, html};
@@ -95,6 +99,7 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                 p.muted { (counted(visible.len(), "cluster")) ", " (counted(nodes, "node")) }
             }
             @if !visible.is_empty() { (filters(&visible, query)) }
+            (super::lifecycle::creation_link(context, &fleet))
         }
         @if fleet.pools.keys().any(|pool| fleet.is_blind(pool)) {
             (notice(Tone::Bad, "Most clusters do not answer. Check the server's own network."))
@@ -114,8 +119,8 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                 } @else {
                     (table(
                         &["State", "Cluster", "Available", "More may fail", "Slowest", "Version",
-                            "Activity"],
-                        html! { @for status in shown { (row(status, &jobs)) } },
+                            "Repair and backup", "Activity"],
+                        html! { @for status in shown { (row(state, status, &jobs)) } },
                     ))
                     (pager)
                 }
@@ -194,7 +199,7 @@ fn grid(found: &[ClusterStatus<'_>]) -> Markup {
     card("grid", "All clusters", legend(found.iter().map(|it| it.condition.badge())), cells)
 }
 
-fn row(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup {
+fn row(state: &State, status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup {
     let (cluster, up, all) = (status.cluster, status.available_count(), status.nodes.len());
     let is_expected = status.condition > Condition::NodeDown;
     let missing = (if is_expected { Tone::Busy } else { Tone::Bad }, status.unavailable_count());
@@ -216,6 +221,12 @@ fn row(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> Markup
                 @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) }
             }
             td { (versions) }
+            td {
+                @match state.live.coverage(&cluster.name) {
+                    Some(coverage) => (ages(cluster, &coverage, state.now())),
+                    None => span.muted { "unknown" },
+                }
+            }
             td.activity { (activity(status, jobs)) }
         }
     }
@@ -253,6 +264,9 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
         @if status.cluster.is_backup_overdue { div { "backup overdue" } }
         @if status.cluster.is_drill_overdue { div { "drill failed or overdue" } }
         @if !status.cluster.check_alarms.is_empty() { div { "a check has findings" } }
+        @if status.open_findings > 0 {
+            div { a href="/findings" { (counted(status.open_findings, "open finding")) } }
+        }
         @if status.cluster.suspension.is_some() { div { "suspended" } }
     }
 }

@@ -1,0 +1,169 @@
+//! Reads nodes and backup stores without a job, once for all who look at them.
+use super::{clients::ServerClient, specs};
+use crate::{
+    live::{backup_list::BackupList, shared_reads::SharedRead},
+    problem::Problem,
+    state::State,
+};
+use quorate_contract::{ArgumentKind, ArgumentRole, Manifest, Purpose};
+use quorate_engine::{ClusterSurvey, EngineError, LogRequest};
+use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest};
+use quorate_journal::coverage::{ClusterHistory, JobStores};
+use quorate_schedule::CqlPortState;
+use quorate_spec::{CommandRoles, Consequence};
+use quorate_views::{NodeLog, NodeReport};
+use std::{cmp::Reverse, sync::Arc, time::Duration};
+
+const NODE_PAUSE: Duration = Duration::from_secs(30);
+const COMMANDS_PAUSE: Duration = Duration::from_secs(60);
+/// A cloud store charges for each request.
+const STORE_PAUSE: Duration = Duration::from_secs(300);
+
+const LOG_LINES: u64 = 200;
+
+/// Returns a key that changes with the cluster's settings.
+fn key(cluster: &Cluster, subject: &str) -> (String, String) {
+    (cluster.name.clone(), format!("{} {subject}", cluster.version))
+}
+
+fn client(state: &Arc<State>, cluster: &Cluster) -> Result<ServerClient, Problem> {
+    state.check_leads(&cluster.pool())?;
+    ServerClient::new(state, "server", cluster)
+}
+
+/// Returns the installed commands as they were last read, for a page that is rendered often.
+pub(crate) async fn commands(state: &Arc<State>) -> Result<Arc<[Manifest]>, Problem> {
+    let read = state.live.commands.get(Default::default(), COMMANDS_PAUSE, state.now(), || {
+        let state = state.clone();
+        Box::pin(async move { state.commands().await.map(Arc::<[Manifest]>::from) })
+    });
+    Ok(read.finished().await?.0)
+}
+
+/// Returns a cluster's history. Only its leader has that in memory.
+pub(crate) async fn history(
+    state: &State,
+    cluster: &Cluster,
+) -> Result<Arc<ClusterHistory>, Problem> {
+    Ok(match state.live.coverage(&cluster.name) {
+        Some(coverage) => coverage.history.clone(),
+        None => Arc::new(state.session.history(cluster.identity()).await?.unwrap_or_default()),
+    })
+}
+
+async fn survey(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    address: String,
+) -> Result<ClusterSurvey, Problem> {
+    let request = TaskRequest { host: vec![address], ..TaskRequest::default() };
+    let (spec, home) = (request.to_spec(&cluster.name)?, state.session.home.clone());
+    let caller = client(state, cluster)?.into_caller();
+    Ok(ClusterSurvey::read_even_if_down(&caller, spec, || Ok(home)).await?)
+}
+
+/// Runs `node show` for one of the cluster's nodes.
+pub(crate) fn node(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    address: &str,
+) -> SharedRead<Arc<NodeReport>> {
+    state.live.node_reports.get(key(cluster, address), NODE_PAUSE, state.now(), || {
+        let (state, cluster, address) = (state.clone(), cluster.clone(), address.to_owned());
+        Box::pin(async move {
+            let survey = survey(&state, &cluster, address).await?;
+            let report = survey.node_reports(state.now()).await?.pop();
+            Ok(Arc::new(report.ok_or_else(|| EngineError::not_started("no seed host answered"))?))
+        })
+    })
+}
+
+/// Runs `node log` for one of the cluster's nodes.
+pub(crate) fn node_log(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    address: &str,
+    only_warnings: bool,
+) -> SharedRead<Arc<NodeLog>> {
+    let key = key(cluster, &format!("{address} {only_warnings}"));
+    state.live.node_logs.get(key, NODE_PAUSE, state.now(), || {
+        let (state, cluster, address) = (state.clone(), cluster.clone(), address.to_owned());
+        Box::pin(async move {
+            let request = LogRequest { lines: LOG_LINES, only_warnings, after: None };
+            let log = survey(&state, &cluster, address).await?.node_log(&request).await?;
+            match &log.problem {
+                Some(why) => Err(EngineError::not_started(why.clone()).into()),
+                None => Ok(Arc::new(log)),
+            }
+        })
+    })
+}
+
+/// Lists the cluster's saved store, by a dry run of the command that offers this.
+pub(crate) fn backups(state: &Arc<State>, cluster: &Cluster) -> SharedRead<Arc<BackupList>> {
+    state.live.backup_lists.get(key(cluster, ""), STORE_PAUSE, state.now(), || {
+        Box::pin(read_store(state.clone(), cluster.clone()))
+    })
+}
+
+/// Returns `None` unless the command offers a list, only reads for it, and has its store.
+fn list_request(cluster: &Cluster, command: &Manifest) -> Option<TaskRequest> {
+    let (offer, roles) = (command.help.offer(Purpose::ListBackups)?, CommandRoles::of(command));
+    if let Some(store) = roles.argument(ArgumentRole::Store) {
+        cluster.spec.saved_argument(&command.name, &roles, store)?;
+    }
+    let value =
+        |name: &str| offer.values().find(|(own, _)| *own == name).map(|(_, text)| text.to_owned());
+    let arguments = command.arguments.iter().filter_map(|argument| {
+        let text = value(&argument.name)?;
+        let input = match argument.kind == ArgumentKind::Flag {
+            true => ArgumentInput::Flag(text == "true"),
+            false => ArgumentInput::Text(text),
+        };
+        Some((argument.name.clone(), input))
+    });
+    let (name, arguments) = (command.name.clone(), arguments.collect());
+    let request = TaskRequest { command: name, arguments, ..TaskRequest::default() };
+    Consequence::before_plan(command, value).is_read_only().then_some(request)
+}
+
+async fn read_store(state: Arc<State>, cluster: Cluster) -> Result<Arc<BackupList>, Problem> {
+    let commands = commands(&state).await?;
+    let Some(request) = commands.iter().find_map(|command| list_request(&cluster, command)) else {
+        let text = format!("cluster {} has no saved store for backups", cluster.name);
+        let hint =
+            format!("an admin saves one with `quorate cluster set {} --store URL`", cluster.name);
+        return Err(Refusal::conflict("no-store", text, &hint).into());
+    };
+    // Without a named node, the checks would log in to all of them.
+    let mut nodes = Vec::from_iter(cluster.nodes.iter().map(|node| node.address.clone()));
+    nodes.sort_by_key(|address| {
+        cluster.health.get(address).is_none_or(|health| health.state != CqlPortState::Up)
+    });
+    match list_on(&state, &cluster, &request, nodes.first()).await {
+        Err(_) if nodes.len() > 1 => list_on(&state, &cluster, &request, nodes.get(1)).await,
+        result => result,
+    }
+}
+
+async fn list_on(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    request: &TaskRequest,
+    node: Option<&String>,
+) -> Result<Arc<BackupList>, Problem> {
+    let request = TaskRequest { host: Vec::from_iter(node.cloned()), ..request.clone() };
+    let session = client(state, cluster)?.into_session();
+    let spec = specs::build(state, None, cluster, &request).await?;
+    let preview = Box::pin(specs::preview(&session, spec, true)).await?;
+    let checks = preview.checks.unwrap_or_default();
+    if let Some(problem) = checks.problems.first() {
+        let error = EngineError::not_started(format!("cannot list the backups: {}", problem.text));
+        return Err(error.at(problem.nodes.join(", ")).into());
+    }
+    let mut backups = checks.backups.ok_or_else(|| {
+        EngineError::not_started(format!("{} has reported no list of backups", request.command))
+    })?;
+    backups.sort_by_key(|backup| Reverse(backup.created_ms));
+    Ok(Arc::new(BackupList { stores: JobStores::of(&preview.created), backups }))
+}
