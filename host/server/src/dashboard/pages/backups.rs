@@ -144,7 +144,9 @@ fn row(page: &ClusterPage, backup: &CheckedBackup<'_>, now: u64) -> Markup {
                 }
             }
             td.buttons {
-                @if backup.state != ListedState::Unreadable { (button("Show", Purpose::ShowBackup)) }
+                @if backup.state != ListedState::Unreadable {
+                    (button("Show", Purpose::ShowBackup))
+                }
                 @if listed.pinned { (button("Unpin", Purpose::UnpinBackup)) }
                 @else if is_finished { (button("Pin", Purpose::PinBackup)) }
                 @if is_finished {

@@ -44,7 +44,9 @@ impl ClusterPage {
         html! {
             .heading {
                 div {
-                    p.crumbs { a href="/" { "Fleet" } " / " (cluster_link(&self.cluster.name)) " /" }
+                    p.crumbs {
+                        a href="/" { "Fleet" } " / " (cluster_link(&self.cluster.name)) " /"
+                    }
                     .title { (title) }
                 }
                 .buttons #actions tabindex="-1" { (buttons) }

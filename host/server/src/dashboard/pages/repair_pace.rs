@@ -63,7 +63,9 @@ fn pace(view: &JobView, argument: &str, may_set: bool, now: u64) -> Markup {
                     @let is_current = current.as_deref() == Some(value);
                     button.primary[is_current] form="act" formaction=(target(value)) { (value) }
                 }
-                span.muted { "At 0.5, replicas rest as long as they repair. At 1, they never rest." }
+                span.muted {
+                    "At 0.5, replicas rest as long as they repair. At 1, they never rest."
+                }
             }
             (activities(view, now))
         }
