@@ -1,0 +1,47 @@
+//! Routes that list and pause the schedules and tasks of a token.
+use super::{call::Call, token_admin::revocation};
+use crate::{
+    http::reply::Reply,
+    json::{schedule_json, task_json},
+    problem::Problem,
+};
+use quorate_fleet::{Fleet, Record};
+use quorate_rest as rest;
+
+/// Answers with somebody's work. `pause` has the records that are about to pause it.
+fn answer(fleet: &Fleet, name: &str, pause: Option<&[Record]>, now: u64) -> Reply {
+    let (work, changed) = (fleet.work_of(name), fleet.tasks_after(pause.unwrap_or_default(), now));
+    let schedules = work.schedules.into_iter().cloned().map(|mut schedule| {
+        schedule.spec.paused |= pause.is_some();
+        schedule_json(&schedule)
+    });
+    let tasks = work.tasks.into_iter().map(|task| changed.get(&task.id).unwrap_or(task));
+    let tasks = tasks.map(|task| task_json(task, None, now)).collect();
+    Reply::json(&rest::TokenWork { schedules: schedules.collect(), tasks })
+}
+
+pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    Ok(answer(&call.state.fleet(), call.name(), None, call.state.now()))
+}
+
+pub(super) async fn pause(call: Call) -> Result<Reply, Problem> {
+    let name = call.name().to_owned();
+    call.commit(move |fleet, caller, now| {
+        let records = fleet.pause_work_of(caller, &name)?;
+        let reply = answer(fleet, &name, Some(&records), now);
+        Ok((records, reply))
+    })
+    .await
+}
+
+pub(super) async fn revoke(call: Call) -> Result<Reply, Problem> {
+    let (name, pauses) = (call.name().to_owned(), call.query.switch("pause") == Some(true));
+    call.commit(move |fleet, caller, now| {
+        let mut records = revocation(fleet, &name, now)?;
+        let pause = pauses.then(|| fleet.pause_work_of(caller, &name)).transpose()?;
+        let reply = answer(fleet, &name, pause.as_deref(), now);
+        records.extend(pause.unwrap_or_default());
+        Ok((records, reply))
+    })
+    .await
+}
