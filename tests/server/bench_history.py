@@ -37,7 +37,7 @@ def copy_tasks(home: Path, originals: list[str], count: int) -> list[tuple[str, 
                 seq += 1
                 body = renamed(f'{{"seq":{seq},{body.partition(",")[2]}', renames)
                 digest = hashlib.sha256(f"{digest}\n{body}".encode()).hexdigest()
-                database.execute("INSERT INTO record VALUES (?, ?, ?, NULL)", [seq, body, digest])
+                database.execute("INSERT INTO record (seq, body, hash) VALUES (?, ?, ?)", [seq, body, digest])
             row = [number, copy, *columns, renamed(task, renames)]
             database.execute(f"INSERT INTO task VALUES ({', '.join('?' * len(row))})", row)
             copies.append((original, copy))

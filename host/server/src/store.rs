@@ -1,4 +1,7 @@
 //! The server's journal in SQLite or PostgreSQL, with the tables that are derived from it.
+mod archive;
+#[cfg(test)]
+mod audit_tests;
 pub(crate) mod database_marker;
 pub(crate) mod digest;
 #[cfg(test)]
@@ -8,6 +11,7 @@ pub(crate) mod open_journal;
 pub(crate) mod postgres_schema;
 mod queries;
 pub(crate) mod schema;
+pub(crate) mod search;
 mod snapshot;
 mod writer;
 
@@ -31,6 +35,9 @@ const READERS: usize = 4;
 
 /// The time for which an answer is kept for its `Idempotency-Key`.
 const REPLY_LIFETIME_MS: u64 = 86_400_000;
+
+/// The time after an event for which its delivery to a webhook is tried.
+pub(crate) const DELIVERY_WINDOW_MS: u64 = 86_400_000;
 
 /// The status of a provisional answer, which says that the outcome is unknown. It is the only kind
 /// that a later answer to the same key replaces.

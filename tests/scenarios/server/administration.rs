@@ -49,7 +49,12 @@ async fn schedule_and_approval_run_and_are_audited() {
     let late = "schedule add late --cron '0 3 29 2 *' --zone UTC --deadline 9d -- status -c prod";
     let added = server.run(late).await.code(0).assert_stderr("will be overdue");
     assert_eq!(added.out.matches("-02-29 03:00 UTC").count(), 5, "{}", added.out);
-    server.run("token revoke ann").await.code(0);
+    let own = "schedule add mine --cron '0 3 29 2 *' --zone UTC -- status -c prod";
+    server.run_with("QUORATE_TOKEN", &secret, own).await.code(0);
+    server.run("token revoke ann").await.code(0).assert_stdout("schedule mine  prod     active");
+    server.run("token pause ann").await.code(0).assert_stdout("schedule mine  prod     paused");
+    let found = server.json("audit --by ann -c prod --kind schedule --since 1h").await;
+    assert_eq!(found["entries"].as_array().unwrap().len(), 1, "{found}");
     server.run_with("QUORATE_TOKEN", &secret, "jobs").await.code(3).assert_stderr("token");
     let log = server.run("audit").await.code(0).assert_stdout("ann");
     assert!(!log.out.contains(secret.trim()));

@@ -16,6 +16,23 @@ pub struct AuditEntry {
     pub event: Option<Event>,
 }
 
+/// The last entry that has left the audit log. Without an archive, it is 0 with an empty hash.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct ArchiveHead {
+    pub seq: u64,
+    pub hash: String,
+}
+
+/// The last entry to remove from the audit log. Save the entries first: the server keeps no copy.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewArchive {
+    pub seq: u64,
+    pub hash: String,
+}
+
 /// The server's state, compared with the state that follows from its journal.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]

@@ -1,6 +1,6 @@
 //! Opens the sample of `server.db` of every release.
 #[path = "../../../../tests/golden/samples.rs"]
-mod samples;
+pub(super) mod samples;
 
 use super::{Database, Entry, EntryBody, Reader, TaskFilter, Writer, digest::chain_hash, schema};
 use crate::problem::Problem;
@@ -10,13 +10,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-fn restore(sample: &Path, directory: &Path) -> PathBuf {
+pub(super) fn restore(sample: &Path, directory: &Path) -> PathBuf {
     let path = directory.join("server.db");
     rusqlite::Connection::open(&path).unwrap().execute_batch(&samples::text(sample)).unwrap();
     path
 }
 
-fn open(database: &Database) -> Result<(Writer, Fleet), Problem> {
+pub(super) fn open(database: &Database) -> Result<(Writer, Fleet), Problem> {
     database.with(|connection| Writer::open(connection, Some("this")))
 }
 
@@ -60,6 +60,35 @@ async fn released_state_opens_whole() {
     }
 }
 
+#[test]
+fn migration_is_whole_or_changes_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    let old = restore(&samples::golden("1d9d2f63/server.sql"), directory.path());
+    let shape = |path: &Path| {
+        let query = "SELECT user_version, own.name, part.name
+                     FROM pragma_user_version, sqlite_schema AS own
+                     LEFT JOIN pragma_table_info(own.name) AS part ORDER BY 2, 3";
+        let rows = Database::sqlite(path.into()).with(|database| database.query(sql!(query)));
+        rows.unwrap().all::<(i64, String, Option<String>)>().unwrap()
+    };
+    // The last statement fails on this name.
+    let connection = rusqlite::Connection::open(&old).unwrap();
+    connection.execute_batch("CREATE TABLE task_by_command (a)").unwrap();
+    let before = shape(&old);
+    assert!(schema::create(&old).is_err() && shape(&old) == before);
+
+    connection.execute_batch("DROP TABLE task_by_command").unwrap();
+    let new = directory.path().join("new.db");
+    [&old, &old, &new].into_iter().for_each(|path| schema::create(path).unwrap());
+    assert_eq!(shape(&old), shape(&new));
+    for (version, table, column) in shape(&old) {
+        assert_eq!(version, schema::VERSION);
+        let Some(column) = column else { continue };
+        let (_, key, rest) = schema::TABLES.iter().find(|listed| listed.0 == table).unwrap();
+        assert!(key.split(", ").chain(rest.split(", ")).any(|name| name == column), "{column}");
+    }
+}
+
 /// Returns the names of an enum's variants, which serde lists in its error for an unknown one.
 fn variants<T: DeserializeOwned + std::fmt::Debug>() -> Vec<String> {
     let error = serde_json::from_value::<T>(Value::from("?")).unwrap_err().to_string();
@@ -84,9 +113,11 @@ fn samples_have_every_kind_of_record() {
 fn refuses_newer_schema_and_damaged_record() {
     let sample = samples::golden("1d9d2f63/server.sql");
     let damage = "UPDATE record SET body = '{' WHERE seq = (SELECT max(seq) FROM record)";
-    for (sql, message) in
-        [("PRAGMA user_version = 99", "a newer quorate"), (damage, "EOF while parsing")]
-    {
+    for (sql, message) in [
+        ("PRAGMA user_version = 99", "a newer quorate"),
+        (damage, "EOF while parsing"),
+        ("DELETE FROM record WHERE seq = 1", "record 1 is missing"),
+    ] {
         let directory = tempfile::tempdir().unwrap();
         let path = restore(&sample, directory.path());
         rusqlite::Connection::open(&path).unwrap().execute_batch(sql).unwrap();
@@ -101,6 +132,11 @@ fn single_records_are_read_whole() {
     for file in samples::of_all_releases("server-records.jsonl") {
         for old in samples::json_lines(&samples::text(&file)) {
             let body: EntryBody = serde_json::from_value(old.clone()).unwrap();
+            if let Record::Archived { state, .. } = &body.record {
+                let fleet: Fleet = serde_json::from_str(state).unwrap();
+                let (old, new) = (serde_json::from_str(state).unwrap(), serde_json::json!(fleet));
+                assert_eq!(samples::differences(&old, &new, &[]), [""; 0]);
+            }
             let new = serde_json::to_value(body).unwrap();
             assert_eq!(samples::differences(&old, &new, &[]), [""; 0], "{old}");
         }
@@ -111,6 +147,7 @@ fn single_records_are_read_whole() {
 async fn snapshot_does_not_overrule_the_journal() {
     let directory = tempfile::tempdir().unwrap();
     let path = restore(&samples::golden("1d9d2f63/server.sql"), directory.path());
+    schema::create(&path).unwrap();
     let database = Database::sqlite(path);
     let (mut writer, fleet) = open(&database).unwrap();
     let seq = writer.head.seq;

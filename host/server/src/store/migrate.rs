@@ -7,6 +7,7 @@ use super::{
     digest::Sha256Writer,
     open_journal::open_sqlite,
     postgres_schema::{self, database_error},
+    schema::TABLES,
 };
 use crate::{
     files::{
@@ -21,15 +22,6 @@ use quorate_fleet::check_digest;
 use quorate_sql::{Connection, Lock, Postgres, TableCopy, sql};
 use quorate_store::{HistoryStore, Home, SqliteStore, copy_jobs};
 use std::fs;
-
-/// Each table of `server.db`, with its key and its other columns.
-const TABLES: [(&str, &str, &str); 5] = [
-    ("record", "seq", "body, hash, schedule"),
-    ("snapshot", "seq", "body"),
-    ("task", "number", "id, cluster, command, state, by, schedule, created_at, body"),
-    ("reply", "token, key", "request, at, status, body"),
-    ("webhook", "name", "seq"),
-];
 
 /// What was copied.
 #[derive(Clone, Debug)]

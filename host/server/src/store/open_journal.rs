@@ -62,12 +62,15 @@ fn open_postgres(
     let pool = &shared.database;
     let mut connection = pool.block_on(pool.connect()).map_err(database_error)?;
     let id = postgres_schema::open(&mut connection)?;
+    if let Some(other) = marker.as_ref().filter(|marker| marker.id != id) {
+        let hint = format!("check --database: the {} does not have that state", pool.name());
+        return Err(other.refusal(directories, &hint));
+    }
+    if postgres_schema::upgrade(&mut connection).map_err(database_error)? {
+        (options.log)(&format!("migrated the {} to schema {}", pool.name(), schema::VERSION));
+    }
     let marker = match marker {
-        Some(marker) if marker.id == id => marker,
-        Some(other) => {
-            let hint = format!("check --database: the {} does not have that state", pool.name());
-            return Err(other.refusal(directories, &hint));
-        }
+        Some(marker) => marker,
         None => {
             check_is_migrated(directories, &mut connection)?;
             DatabaseMarker::new(id, pool.name(), Head::default())

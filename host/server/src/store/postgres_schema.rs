@@ -1,16 +1,17 @@
-//! Creates and checks the tables in PostgreSQL.
+//! Creates, checks and migrates the tables in PostgreSQL.
+use super::schema::{SCHEMA_2, VERSION};
 use crate::requests::tokens::random_text;
 use quorate_engine::EngineError;
 use quorate_sql::{Connection, Lock, PostgresConnection, SqlError, SqlErrorKind, sql};
 use quorate_store::POSTGRES_TABLES;
 
-/// The version of the schema and of the records in it.
-pub(crate) const VERSION: i64 = 1;
-
 /// The oldest supported PostgreSQL, as `server_version_num` has it.
 const MIN_POSTGRES_VERSION: i64 = 130_000;
 
-const TABLES: &str = include_str!("postgres_schema.sql");
+const SCHEMA_1: &str = include_str!("postgres_schema.sql");
+
+const HAS_TABLES: &str = "SELECT EXISTS (SELECT FROM pg_tables WHERE tablename = 'quorate'
+                                         AND schemaname = ANY(current_schemas(false)))";
 
 /// Converts an error from before the server runs, and adds a hint.
 pub(crate) fn database_error(error: SqlError) -> EngineError {
@@ -55,25 +56,59 @@ fn check_server(database: &mut PostgresConnection) -> Result<(), SqlError> {
     Err(SqlError::permanent(database.name(), why))
 }
 
-/// Returns the database's id. Creates the tables first if it has none. Blocks.
+/// Returns the names of the running servers, if the database has an older schema. Blocks.
+pub(crate) fn older_servers(database: &mut dyn Connection) -> Result<Vec<String>, SqlError> {
+    if !database.query(sql!(HAS_TABLES))?.value::<bool>()? {
+        return Ok(Vec::new());
+    }
+    let query = "SELECT name FROM server, quorate WHERE version < $1 AND until > now() ORDER BY 1";
+    database.query(sql!(query, VERSION))?.column()
+}
+
+/// Migrates an older schema in one transaction, unless its servers still run. Returns `true` if it
+/// did. Blocks.
+pub(crate) fn upgrade(database: &mut PostgresConnection) -> Result<bool, SqlError> {
+    let is_older = sql!("SELECT version < $1 FROM quorate", VERSION);
+    if !database.begin(Lock::ServerJournal, is_older)?.value::<bool>()? {
+        return database.rollback().map(|()| false);
+    }
+    // No heartbeat may come between the check and the commit.
+    database.query(sql!("LOCK TABLE server IN EXCLUSIVE MODE"))?;
+    let running = older_servers(database)?.join(", ");
+    if !running.is_empty() {
+        database.rollback()?;
+        let why = format!("an older quorate still runs as {running}; stop it first");
+        return Err(SqlError::permanent(database.name(), why));
+    }
+    // Each index gets the whole time limit of a statement.
+    for script in SCHEMA_2.split("\n\n").chain([include_str!("postgres_schema_2.sql")]) {
+        database.run_script(script)?;
+    }
+    database.commit(Vec::new()).map(|()| true)
+}
+
+/// Returns the database's id. Creates the tables first if it has none. A database with records may
+/// be the wrong one, so it keeps its schema until [`upgrade`]. Blocks.
 pub(crate) fn open(database: &mut PostgresConnection) -> Result<String, EngineError> {
     let new_id = random_text()?;
     let mut open = || {
-        let exists = sql!(
-            "SELECT EXISTS (SELECT FROM pg_tables WHERE tablename = 'quorate'
-                                          AND schemaname = ANY(current_schemas(false)))"
-        );
-        if !database.begin(Lock::Schema, exists)?.value::<bool>()? {
+        if !database.begin(Lock::Schema, sql!(HAS_TABLES))?.value::<bool>()? {
             check_server(database)?;
-            database.run_script(&[POSTGRES_TABLES, TABLES].concat())?;
-            database.query(sql!("INSERT INTO quorate VALUES ($1, $2)", VERSION, &new_id))?;
+            database.run_script(&[POSTGRES_TABLES, SCHEMA_1].concat())?;
+            database.query(sql!("INSERT INTO quorate VALUES (1, $1)", &new_id))?;
         }
         let found = database.query(sql!("SELECT version, id FROM quorate"))?.first()?;
         database.commit(Vec::new())?;
         found.ok_or_else(|| SqlError::permanent(database.name(), "the table quorate is empty"))
     };
     match open().map_err(database_error)? {
-        (VERSION, id) => Ok(id),
+        (..=VERSION, id) => {
+            let first = database.query(sql!("SELECT 1 FROM record LIMIT 1"));
+            if first.map_err(database_error)?.0.is_empty() {
+                upgrade(database).map_err(database_error)?;
+            }
+            Ok(id)
+        }
         (newer, _) => Err(EngineError::unreadable(format!(
             "cannot use {}: a newer quorate wrote it (schema {newer})",
             database.name()

@@ -67,8 +67,11 @@ impl Reader {
     /// Folds the whole journal up to an entry, and names the parts in which `fleet` differs.
     pub(crate) async fn differences(&self, seq: u64, fleet: Fleet) -> Result<Vec<String>, Problem> {
         self.with_connection(move |database| {
-            let mut folded = Fleet::default();
-            Head::default().fold_until(seq, &mut folded, database)?;
+            let (first, mut folded) = Head::checkpoint(database)?;
+            if first.seq > seq {
+                return Err(Problem::storage("the log was archived during the check"));
+            }
+            first.fold_until(seq, &mut folded, database)?;
             let to_json = |fleet| serde_json::to_value(fleet).map_err(Problem::storage);
             let (folded, live) = (to_json(folded)?, to_json(fleet)?);
             let parts = folded.as_object().into_iter().flatten();

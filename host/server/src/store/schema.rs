@@ -4,13 +4,27 @@ use quorate_engine::EngineError;
 use rusqlite::Connection;
 use std::{fs::File, io, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};
 
-/// The version of the schema and of the records in it, as `user_version` has it.
-const VERSION: i64 = 1;
+/// The version of the schema and of the records in it, in both databases. A release with new
+/// records or members must raise it, because an older one would fail on them or ignore them.
+pub(crate) const VERSION: i64 = 2;
+
+/// Each table, with its key and its other columns.
+pub(crate) const TABLES: [(&str, &str, &str); 6] = [
+    ("record", "seq", "body, hash, schedule, kind, at, by, cluster"),
+    ("checkpoint", "seq", "until"),
+    ("snapshot", "seq", "body"),
+    ("task", "number", "id, cluster, command, state, by, schedule, created_at, body"),
+    ("reply", "token, key", "request, at, status, body"),
+    ("webhook", "name", "seq"),
+];
+
+/// The changes from schema 1, with the types of PostgreSQL.
+pub(super) const SCHEMA_2: &str = include_str!("schema_2.sql");
 
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `record` is the journal. `snapshot` and `task` are derived from it.
-const TABLES: &str = "
+const SCHEMA_1: &str = "
     BEGIN;
     CREATE TABLE record (
         seq      INTEGER PRIMARY KEY,
@@ -56,7 +70,7 @@ pub(super) fn connect(path: &Path) -> rusqlite::Result<Connection> {
     Ok(connection)
 }
 
-/// Creates the database if it is missing, and checks its version.
+/// Creates the database if it is missing, and migrates an older one. No server may be using it.
 pub(crate) fn create(path: &Path) -> Result<(), EngineError> {
     match File::options().write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
@@ -69,7 +83,12 @@ pub(crate) fn create(path: &Path) -> Result<(), EngineError> {
         let version = connection.query_row("PRAGMA user_version", [], |row| row.get(0))?;
         if version == 0 {
             connection.pragma_update(None, "journal_mode", "WAL")?;
-            connection.execute_batch(TABLES)?;
+            connection.execute_batch(SCHEMA_1)?;
+        }
+        if (0..2).contains(&version) {
+            let changes = SCHEMA_2.replace("bigint", "INTEGER").replace("/* STRICT */", "STRICT");
+            connection
+                .execute_batch(&format!("BEGIN; {changes} PRAGMA user_version = 2; COMMIT"))?;
         }
         Ok(version)
     };

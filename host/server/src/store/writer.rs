@@ -3,7 +3,7 @@ use super::{
     Entry, EntryBody, PROVISIONAL_STATUS, REPLY_LIFETIME_MS, StoredReply, digest::chain_hash,
     snapshot,
 };
-use crate::problem::Problem;
+use crate::{json::Event, problem::Problem};
 use quorate_fleet::{Fleet, Record, Task};
 use quorate_sql::{Connection, Rows, Statement, Value, sql};
 use serde::{Deserialize, Serialize};
@@ -25,10 +25,28 @@ pub(crate) struct Head {
 }
 
 impl Head {
-    /// Returns `true` if the journal has this entry.
+    /// Returns `true` if the journal has this entry, or has removed its number for an archive.
     pub(crate) fn is_in(&self, database: &mut dyn Connection) -> Result<bool, Problem> {
-        let query = sql!("SELECT 1 FROM record WHERE seq = $1 AND hash = $2", self.seq, &self.hash);
-        Ok(self.seq == 0 || !database.query(query)?.0.is_empty())
+        let query = "SELECT coalesce((SELECT hash = $2 FROM record WHERE seq = $1),
+                                     $1 < (SELECT max(until) FROM checkpoint), false)";
+        Ok(self.seq == 0 || database.query(sql!(query, self.seq, &self.hash))?.value::<bool>()?)
+    }
+
+    /// Returns the last archived entry and the fleet after it; the defaults without an archive.
+    pub(super) fn checkpoint(database: &mut dyn Connection) -> Result<(Self, Fleet), Problem> {
+        let query =
+            "SELECT seq, body, hash FROM record WHERE seq = (SELECT max(seq) FROM checkpoint)";
+        let Some(entry) = Entry::all_of(database.query(sql!(query))?)?.pop() else {
+            return Ok(Default::default());
+        };
+        let EntryBody { seq, at, record, .. } = entry.parse()?;
+        let Record::Archived { until, hash, state } = record else {
+            return Err(Problem::storage(format!("record {seq} is not a checkpoint")));
+        };
+        let mut fleet: Fleet = serde_json::from_str(&state)
+            .map_err(|error| Problem::storage(format!("record {seq}: {error}")))?;
+        fleet.restore();
+        Ok((Self { seq: until, hash, at }, fleet))
     }
 
     /// Applies the entries after this one and up to number `last` to a fleet, a page at a time.
@@ -45,6 +63,9 @@ impl Head {
             let page = Entry::all_of(database.query(sql!(query, self.seq, last, PAGE_SIZE))?)?;
             let has_more = page.len() == PAGE_SIZE;
             for entry in page {
+                if entry.seq != self.seq + 1 {
+                    return Err(Problem::storage(format!("record {} is missing", self.seq + 1)));
+                }
                 let EntryBody { at, record, .. } = entry.parse()?;
                 fleet.apply(&record, at);
                 self = Self { seq: entry.seq, hash: entry.hash, at };
@@ -77,6 +98,10 @@ impl Head {
             let page = Entry::all_of(database.query(next)?)?;
             has_more = page.len() == PAGE_SIZE;
             all.extend(page.into_iter().skip(1));
+        }
+        // Another server may have archived entries, even between two pages.
+        if !all.iter().zip(self.seq.max(1)..).all(|(entry, seq)| entry.seq == seq) {
+            return Ok(None);
         }
         if self.seq == 0 {
             return Ok(Some(all));
@@ -123,17 +148,35 @@ fn fence_statement(record: &Record) -> Option<Statement> {
 
 impl Writer {
     /// Folds the journal: from the newest snapshot if this version of quorate wrote it and it is
-    /// whole, and else from the first record. Without a version, no snapshot is used.
+    /// whole, and else from the checkpoint or the first record. Without a version, no snapshot is
+    /// used.
     pub(crate) fn open(
         database: &mut dyn Connection,
         version: Option<&str>,
     ) -> Result<(Self, Fleet), Problem> {
+        loop {
+            let (first, fleet) = Head::checkpoint(database)?;
+            let opened = Self::open_from((first.clone(), fleet), database, version);
+            // Another server may have archived the entries during the fold.
+            if opened.is_ok() || Head::checkpoint(database)?.0 == first {
+                return opened;
+            }
+        }
+    }
+
+    fn open_from(
+        (mut head, mut fleet): (Head, Fleet),
+        database: &mut dyn Connection,
+        version: Option<&str>,
+    ) -> Result<(Self, Fleet), Problem> {
         let query = "SELECT seq, snapshot.body, hash, record.body
-                     FROM snapshot LEFT JOIN record USING (seq) ORDER BY seq DESC LIMIT 1";
-        let stored = database
-            .query(sql!(query))?
-            .first::<(u64, String, Option<String>, Option<String>)>()?;
-        let (mut head, mut fleet, mut snapshot_problem) = (Head::default(), Fleet::default(), None);
+                     FROM snapshot LEFT JOIN record USING (seq)
+                     WHERE seq > $1 ORDER BY seq DESC LIMIT 1";
+        let stored =
+            database
+                .query(sql!(query, head.seq))?
+                .first::<(u64, String, Option<String>, Option<String>)>()?;
+        let mut snapshot_problem = None;
         if let Some((seq, body, hash, entry)) = stored {
             let missing = || Problem::storage(format!("record {seq} is missing"));
             let (hash, entry) = hash.zip(entry).ok_or_else(missing)?;
@@ -166,10 +209,25 @@ impl Writer {
             let schedule =
                 if let Record::Slots { schedule, .. } = &record { Some(schedule) } else { None };
             let schedule = Value::from(schedule);
+            if let Record::Archived { until, .. } = &record {
+                statements.push(sql!("INSERT INTO checkpoint VALUES ($1, $2)", seq, *until));
+            }
+            let keys: [Value; 5] = [
+                schedule,
+                Event::new(&record).name.into(),
+                at.into(),
+                by.into(),
+                record.cluster().into(),
+            ];
             let parsed = EntryBody { seq, at, by: by.map(str::to_owned), record };
             let body = to_json(&parsed)?;
             let hash = chain_hash(entries.last().map_or(&self.head.hash, |it| &it.0.hash), &body);
-            rows.push(vec![seq.into(), (&body).into(), (&hash).into(), schedule]);
+            rows.push(
+                [Value::from(seq), (&body).into(), (&hash).into()]
+                    .into_iter()
+                    .chain(keys)
+                    .collect(),
+            );
             entries.push((Entry { seq, body, hash }, parsed));
         }
         statements.extend(inserts("INSERT INTO record", &rows, ""));

@@ -2,16 +2,26 @@
 use crate::{
     dashboard::{
         page::{Page, PageContext},
-        widgets::{Tone, cluster_link, notice, pager, sentence, table},
+        widgets::{Tone, cluster_link, empty, notice, pager, sentence, table},
     },
     json::Event,
     problem::Problem,
-    store::{Entry, Head},
+    store::{Entry, Head, search::AuditFilter},
 };
 use maud::{Markup, html};
 use quorate_views::{clock_time, date_time, timestamp};
 
-const ROWS_PER_PAGE: u64 = 50;
+const ROWS_PER_PAGE: usize = 50;
+
+/// Each filter's id, name, placeholder and label.
+const FILTERS: [[&str; 4]; 6] = [
+    ["search", "text", "Text", "A part of the text"],
+    ["by", "by", "Token or person", "The whole name of a token or a person"],
+    ["cluster", "cluster", "Cluster", "The cluster's whole name"],
+    ["kind", "kind", "Kind, such as token", "The beginning of the kind"],
+    ["since", "since", "Since, such as 7d", "Since this time in UTC, or this age"],
+    ["until", "until", "Until YYYY-MM-DD", "Before this time in UTC, or this age"],
+];
 
 /// The number of characters of an entry's text on the page.
 const MAX_TEXT_CHARS: usize = 1_000;
@@ -42,18 +52,40 @@ fn row(entry: &Entry) -> Markup {
     html! { tr id={ "entry-" (entry.seq) } { td.muted { (entry.seq) } (cells) } }
 }
 
+async fn entries(context: &PageContext, filter: AuditFilter, head: u64) -> Result<Markup, Problem> {
+    let (state, query) = (&context.state, &context.query);
+    let first = state.fleet().archived_until + 1;
+    let last = query.number("last").map_or(head, |last| last.min(head));
+    let found = state.reader.search(filter, (first..last + 1, true), ROWS_PER_PAGE).await?;
+    let link = |last: &str| query.link_with(&[("last", last)]);
+    let newest = (last < head).then(|| ("Newest", link("")));
+    let label = if found.entries.len() == ROWS_PER_PAGE { "Older" } else { "Search older entries" };
+    let older = found.cursor.map(|seq| (label, link(&(seq - 1).to_string())));
+    let searched = format!("{}–{last} of {head}", found.cursor.unwrap_or(first));
+    Ok(html! {
+        @if found.entries.is_empty() {
+            (empty("No entry matches", &format!("Entries {searched} were searched.")))
+        } @else {
+            (table(
+                &["No.", "Time", "By", "Cluster", "Event"],
+                html! { @for entry in &found.entries { (row(entry)) } },
+            ))
+        }
+        (pager(newest, &searched, older))
+    })
+}
+
 pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
     context.check_is_admin()?;
-    let Head { seq: head, hash, .. } = context.state.head.borrow().clone();
-    let query = &context.query;
-    let last = query.number("last").map_or(head, |last| last.min(head));
-    let after = last.saturating_sub(ROWS_PER_PAGE);
-    let entries = context.state.reader.entries(after, (last - after) as usize).await?;
-    let link = |last: u64| {
-        query.link_with(&[("last", &if last < head { last.to_string() } else { String::new() })])
+    let (state, query) = (&context.state, &context.query);
+    let Head { seq: head, hash, .. } = state.head.borrow().clone();
+    let archived = state.fleet().archived_until;
+    let entries = match AuditFilter::read(|name| query.trimmed(name).map(String::from), state.now())
+    {
+        Ok(filter) => entries(context, filter, head).await?,
+        // The form must stay while a time is being typed.
+        Err(refusal) => empty("The filter is incomplete", &refusal.message),
     };
-    let newer = (last < head).then(|| ("Newer", link(last + ROWS_PER_PAGE)));
-    let older = (after > 0).then(|| ("Older", link(after)));
     let body = html! {
         .heading {
             div {
@@ -62,15 +94,17 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                     (sentence("`quorate audit verify` checks the chain. Its head is "))
                     code.line { (head) ":" (hash) }
                 }
+                @if archived > 0 { p.muted { "Entries 1 to " (archived) " are archived." } }
+            }
+            form.filters #filters role="search" {
+                @for [id, name, placeholder, label] in FILTERS {
+                    input id=(id) type="search" name=(name) value=(query.text(name)) size="16"
+                        placeholder=(placeholder) aria-label=(label);
+                }
+                button.without-script { "Filter" }
             }
         }
-        section.card #entries aria-label="Entries" {
-            (table(
-                &["No.", "Time", "By", "Cluster", "Event"],
-                html! { @for entry in entries.iter().rev() { (row(entry)) } },
-            ))
-            (pager(newer, &format!("{}–{last} of {head}", after + 1), older))
-        }
+        section.card #entries aria-label="Entries" { (entries) }
     };
     Ok(Page::live("Audit log", "/audit", body))
 }
