@@ -20,7 +20,7 @@ def running(script: Path, server: Server, settings: dict[str, object], **options
     # The whole browser draws its own interface for each window, at several times the cost.
     chromium = shutil.which("chromium-headless-shell")
     assert chromium, "there is no chromium-headless-shell; install the package of that name"
-    settings = settings | {"chromium": chromium, "tools": str(installed("browser"))}
+    settings = settings | {"chromium": chromium, "tools": str(installed("browser")), "quorate": str(server.quorate)}
     settings |= {"url": server.url, "token": server.admin.token, "directory": str(server.home.parent)}
     with subprocess.Popen(["node", script], env=os.environ | {"DASHBOARD_TEST": json.dumps(settings)}, **options) as node:
         try:

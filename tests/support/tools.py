@@ -60,6 +60,7 @@ TOOLS = {
     "schemathesis": Tool(from_pypi, ["schemathesis==4.32.5"]),
     "prometheus": Tool(from_debian, ["prometheus", "promtool"]),
     "browser": Tool(from_npm, ["playwright-core@1.64.1", "axe-core@4.14.1"]),
+    "openid-provider": Tool(from_npm, ["oidc-provider@9.16.1"]),
     "python-lint": Tool(from_pypi, ["mypy==2.5.0", "ruff==0.17.8"]),
     "node-lint": Tool(from_npm, [*ESLINT, "typescript@6.0", "@types/node@20"]),
 }

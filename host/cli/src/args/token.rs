@@ -10,20 +10,40 @@ pub(crate) enum TokenVerb {
     Create(Box<TokenCreateArgs>),
     /// List the tokens, without their secrets
     List(FormatArg),
+    /// List the people who have used single sign-on
+    People(FormatArg),
     /// Revoke a token
     Revoke {
         /// The token's name
         name: String,
+        /// Also pause its schedules, and stop its unfinished tasks
+        #[arg(long)]
+        pause: bool,
+        #[command(flatten)]
+        format: FormatArg,
+    },
+    /// Pause the schedules and stop the tasks of a token or a person
+    Pause {
+        /// The name of a person or a token, even a revoked one
+        name: String,
+        /// Only list them
+        #[arg(long)]
+        dry_run: bool,
+        #[command(flatten)]
+        format: FormatArg,
     },
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TokenCreateArgs {
-    /// The owner's name, which appears in jobs and in the audit log
+    /// The token's name, which appears in jobs and in the audit log
     pub(crate) name: String,
     /// A viewer reads, an operator runs commands, an admin manages
     #[arg(long, value_parser = ["viewer", "operator", "admin"])]
     pub(crate) role: String,
+    /// The person to whom it belongs [default: you, if the server knows you]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) person: Option<String>,
     /// Only for clusters with this label; may be repeated
     #[arg(long, value_name = "KEY=VALUE", value_delimiter = ',', value_parser = parse_label)]
     pub(crate) label: Vec<(String, String)>,

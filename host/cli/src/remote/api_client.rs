@@ -4,6 +4,7 @@ use super::{
     endpoints::{ANSWER_TIMEOUT, Endpoint, Endpoints},
     missing_cluster,
     received::Received,
+    saved_login,
 };
 use crate::ui::stdout_stderr::eprint_line;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -197,7 +198,11 @@ impl ApiClient {
     /// Creates a client, and reads the files of its credentials now.
     pub(crate) fn with_credentials(url: &str, from: &Credentials) -> Result<Self, EngineError> {
         let urls = ServerUrl::parse_list(url)?;
-        Self::build(urls, from.read_token()?, from)
+        let token = match from.read_token()? {
+            None if !from.has_certificate() => saved_login::read(&urls)?,
+            given => given,
+        };
+        Self::build(urls, token, from)
     }
 
     pub(crate) fn new(url: &str, token: Option<Zeroizing<String>>) -> Result<Self, EngineError> {

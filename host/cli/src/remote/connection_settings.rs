@@ -88,6 +88,10 @@ impl Credentials {
         [TOKEN, TOKEN_FILE, CLIENT_CERT].iter().any(is_set)
     }
 
+    pub(super) fn has_certificate(&self) -> bool {
+        self.path(CLIENT_CERT).is_some()
+    }
+
     /// Removes all credentials from the environment of a child process.
     pub(crate) fn withhold_from(child: &mut Command) {
         for variable in [TOKEN, TOKEN_FILE, SERVER_CA, CLIENT_CERT, CLIENT_KEY] {

@@ -3,9 +3,10 @@ use super::{
     api_client::ApiClient,
     clusters,
     commands::fetch_commands,
-    cql_requests, inspection, instructions, plugins,
+    connection_settings::Credentials,
+    cql_requests, inspection, instructions, new_cluster, plugins,
     requests::{self, ClusterTarget},
-    run_tasks, server_verbs, task_list, task_reading,
+    run_tasks, server_verbs, task_list, task_reading, templates,
 };
 use crate::{
     args::{Cli, PluginVerb, Verb},
@@ -16,11 +17,13 @@ use crate::{
     logging,
     node_commands::NODE_VERB,
     ui::stdout_stderr::eprint_line,
-    verbs::par,
+    verbs::{command::ask_for_cluster_name, par},
 };
 use clap::CommandFactory;
+use quorate_contract::{ClusterChange, Manifest};
 use quorate_engine::{EngineError, bundled_manifests};
-use quorate_fleet::TaskRequest;
+use quorate_fleet::{TaskRequest, check_keeps_cluster};
+use quorate_spec::CommandRoles;
 use std::{ffi::OsString, ops::ControlFlow};
 
 /// Runs a command line on a server. Returns the exit code.
@@ -42,7 +45,12 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
     }
     if let Some(call) = CommandCall::from_matches(&commands, &matches)? {
         hint_cluster::remember_request(&call.spec);
-        let call = call.with_report_output();
+        let mut call = call.with_report_output();
+        match call.manifest.cluster_change {
+            Some(ClusterChange::Create) => return new_cluster::run(client, call).await,
+            Some(ClusterChange::Delete) => prepare_deletion(client, &mut call)?,
+            None => {}
+        }
         let (target, request) = requests::for_command(client, &call)?;
         super::consent::warn_of_outage(client, &target, &request, &call).await?;
         return match call.is_plan {
@@ -91,6 +99,22 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
     }
 }
 
+fn refuse_cluster_change(command: &Manifest) -> Result<(), EngineError> {
+    check_keeps_cluster(command).map_err(|why| EngineError::usage(why.message).hint(why.hint))
+}
+
+/// Refuses a deletion that the server would refuse, and then asks for the cluster's name.
+fn prepare_deletion(client: &ApiClient, call: &mut CommandCall<'_>) -> Result<(), EngineError> {
+    templates::check_server(client)?;
+    match requests::from_spec(&call.spec)?.0 {
+        ClusterTarget::Labelled(_) => refuse_cluster_change(call.manifest),
+        ClusterTarget::Named(_) if call.is_plan => Ok(()),
+        ClusterTarget::Named(_) => {
+            ask_for_cluster_name(&mut call.spec, &CommandRoles::of(call.manifest))
+        }
+    }
+}
+
 fn local_only(verb: &str) -> EngineError {
     EngineError::usage(format!("`{verb}` does not work through a server"))
         .hint("run it on the server's machine, or add --server none to run it on this one")
@@ -100,7 +124,10 @@ fn local_only(verb: &str) -> EngineError {
 fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineError> {
     let verb = first_word(words);
     let subject = if verb == "help" { first_word(&words[1..]) } else { verb };
+    // These verbs must work without a valid token, and so without the server's commands.
+    let is_login = ["login", "logout"].contains(&subject);
     if command_line::is_built_in(subject) && !YIELDING_VERBS.contains(&subject)
+        || is_login && !Credentials::are_in_environment()
         || command_line::is_version_flag(verb)
         || help::is_options_request(words)
     {
@@ -109,6 +136,7 @@ fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineE
     let mut ours = words.iter().take_while(|word| *word != "--");
     let is_help = ["", "help"].contains(&verb) || ours.any(|word| word == "--help" || word == "-h");
     match ApiClient::from_environment(url).and_then(|client| fetch_commands(&client)) {
+        Err(_) if is_login => Ok(CommandCatalog::default()),
         Err(error) if is_help => {
             eprint_line(&format!("warning: the server's plugins are not shown: {}", error.message));
             Ok(CommandCatalog { manifests: bundled_manifests()?, unusable: Vec::new() })
@@ -141,6 +169,7 @@ fn parse_request(
     if call.is_plan {
         return Err(EngineError::usage("a schedule cannot have --dry-run"));
     }
+    refuse_cluster_change(call.manifest)?;
     match requests::for_command(client, &call)? {
         (ClusterTarget::Named(name), request) => Ok((name, request)),
         (ClusterTarget::Labelled(_), _) => {

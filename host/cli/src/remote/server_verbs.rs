@@ -1,6 +1,7 @@
 //! Dispatches the verbs that exist only with a server.
 use super::{
-    api_client::ApiClient, audit, check_in, findings, queue, schedule, servers, suspend, token,
+    api_client::ApiClient, audit, check_in, findings, login, queue, schedule, servers, suspend,
+    token,
 };
 pub(crate) use crate::args::ServerVerb;
 use quorate_engine::EngineError;
@@ -17,9 +18,12 @@ pub(crate) async fn run(
         ServerVerb::Suspend(args) => suspend::run(args, client)?,
         ServerVerb::Findings(args) => findings::run(args, client)?,
         ServerVerb::CheckIn(verb) => check_in::run(verb, client)?,
+        ServerVerb::Login => login::log_in(client.url())?,
+        ServerVerb::Logout { person: None } => login::log_out(client.url())?,
+        ServerVerb::Logout { person: Some(person) } => login::end_logins(client, &person)?,
         ServerVerb::Token(verb) => token::run(verb, client)?,
         ServerVerb::Server(verb) => servers::run(verb, client)?,
-        ServerVerb::Audit(args) => return audit::run(args, client),
+        ServerVerb::Audit(args) => return audit::run(*args, client),
     }
     Ok(0)
 }

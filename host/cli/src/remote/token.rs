@@ -1,8 +1,9 @@
 //! `token`: creates, lists and revokes the server's tokens.
 use super::{
-    api_client::{ApiClient, encoded},
+    api_client::ApiClient,
     listing::{cell, joined, print_as, time_cell, titled_table},
     received::Received,
+    token_work,
 };
 use crate::{
     args::{TokenCreateArgs, TokenVerb},
@@ -23,13 +24,16 @@ const MAX_PEM_BYTES: u64 = 1 << 20;
 pub(super) fn run(verb: TokenVerb, client: &ApiClient) -> Result<(), EngineError> {
     match verb {
         TokenVerb::Create(args) => create(*args, client)?,
+        TokenVerb::People(format) => super::login::list_people(client, format)?,
         TokenVerb::List(format) => {
             let tokens = client.list("/tokens")?;
             print_as(format, &list_text(&tokens, now()), json!({ "tokens": tokens }));
         }
-        TokenVerb::Revoke { name } => {
-            client.call("DELETE", &format!("/tokens/{}", encoded(&name)), &[], None)?;
-            print_line(&format!("revoked token {name}"));
+        TokenVerb::Revoke { name, pause, format } => {
+            token_work::revoke(client, &name, pause, format)?
+        }
+        TokenVerb::Pause { name, dry_run, format } => {
+            token_work::pause(client, &name, dry_run, format)?
         }
     }
     Ok(())
@@ -52,12 +56,18 @@ fn create(args: TokenCreateArgs, client: &ApiClient) -> Result<(), EngineError> 
         allow_cql: args.allow_cql,
         allow_stress: args.allow_stress,
         expires_in: args.expires_in,
+        person: args.person,
         certificate: args.certificate.as_deref().map(certificate_digest).transpose()?,
     };
+    if body.person.is_some() {
+        super::login::check_knows_people(client)?;
+    }
     let token = client.post::<Token>("/tokens", &body)?;
+    let owner = token.person.as_ref().map(|person| format!(" for {}", cell(person)));
     eprint_line(&format!(
-        "quorate: created token {}, valid until {} UTC; its secret is shown only once",
+        "quorate: created token {}{}, valid until {} UTC; its secret is shown only once",
         args.name,
+        owner.unwrap_or_default(),
         time_cell(&token.expires)
     ));
     print_line(&cell(&token.secret));
@@ -89,7 +99,10 @@ fn list_text(tokens: &[Received<Token>], now: u64) -> String {
         };
         let yes_no = |is_set: bool| String::from(if is_set { "yes" } else { "no" });
         [
-            cell(&token.name),
+            match &token.person {
+                Some(person) => format!("{} ({})", cell(&token.name), cell(person)),
+                None => cell(&token.name),
+            },
             cell(&token.role),
             joined(&labels).unwrap_or("all".into()),
             joined(&token.commands).unwrap_or("all".into()),

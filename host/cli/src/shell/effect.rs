@@ -127,10 +127,12 @@ impl<'a> Call<'a> {
             | ["jobs" | "show" | "watch" | "logs" | "explain" | "topology" | "doctor" | "health"]
             | ["queue" | "audit" | "completions" | "man" | "demo"]
             | ["audit", "verify"]
+            | ["token", "people"]
             | ["findings"]
             | ["findings", "show"]
             | ["check-in", "list" | "script"]
             | ["check-in", "token", "list"]
+            | ["cluster", "template", "list" | "show"]
             | ["machines" | "server", "list"]
             | ["repairs", "status"]
             | ["node", "show" | "log"]
@@ -156,8 +158,10 @@ impl<'a> Call<'a> {
                 change_of("name", Subject::Schedule)
             }
             ["token" | "plugin" | "server", _]
+            | ["cluster", "template", _]
             | ["jobs", "import"]
-            | ["cleanup-jobs" | "serve"] => Effect::Change(Vec::new()),
+            | ["audit", "archive"]
+            | ["cleanup-jobs" | "serve" | "login" | "logout"] => Effect::Change(Vec::new()),
             _ => Effect::Change(self.targets(selected)),
         }
     }

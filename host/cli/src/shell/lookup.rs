@@ -125,7 +125,8 @@ impl Lookup {
     pub(super) fn probe(&self, limit: Duration) -> Result<Option<String>, EngineError> {
         let Some(client) = &self.client else { return Ok(None) };
         let me = client.clone().with_time_limit(limit).get::<Token>("/me")?;
-        Ok(Some(format!("{} ({})", me.name, me.role)))
+        let role = me.groups.first().map_or(&me.role, |strongest| &strongest.role);
+        Ok(Some(format!("{} ({role})", me.name)))
     }
 
     pub(super) fn commands(&self) -> Result<CommandCatalog, EngineError> {

@@ -6,12 +6,22 @@ use crate::{
     refusal::Refusal,
     request::ContinueOptions,
     task::{Approval, Phase, Task, TaskResult},
-    token::{Role, Token},
+    token::{Role, Token, person_of},
 };
 use quorate_schedule::{JobSetting, Policy};
 use std::collections::BTreeSet;
 
+/// Returns `true` if two callers may be one person. `ann~1` may be a second account of `ann`.
+fn may_be_same(one: &str, other: &str) -> bool {
+    person_of(one).split('~').next() == person_of(other).split('~').next()
+}
+
 impl Token {
+    /// Returns the people who could use this caller's secret.
+    fn holders(&self) -> BTreeSet<String> {
+        self.owner.makers.iter().cloned().chain([person_of(&self.name).to_owned()]).collect()
+    }
+
     /// Returns the approval that this caller needs for flags that weaken a safety check.
     pub(crate) fn approval_for(&self, flags: Vec<String>) -> Option<Approval> {
         (!flags.is_empty() && self.role != Role::Admin)
@@ -33,6 +43,52 @@ impl Token {
 }
 
 impl Task {
+    /// Makes a new task wait for the approval of a second person, even if the caller is an admin.
+    pub fn require_second_person(&mut self, caller: &Token, reason: &str) {
+        let mut flags = self.approval.take().map(|approval| approval.flags).unwrap_or_default();
+        self.risks.insert(reason.into());
+        flags.retain(|flag| !self.risks.contains(flag));
+        flags.extend(self.risks.iter().cloned());
+        // Nobody has seen the task yet, so this is still its first revision.
+        self.asked_flags.clear();
+        self.requesters = caller.holders();
+        self.ask_for(Some(Approval { requested_by: caller.name.clone(), flags }), false);
+    }
+
+    /// Sets the approval that the caller needs to continue the task with these flags.
+    pub(crate) fn ask_to_continue(
+        &mut self,
+        caller: &Token,
+        flags: Vec<String>,
+        is_further_work: bool,
+    ) {
+        let approval = if self.requesters.is_empty() || flags.is_empty() {
+            caller.approval_for(flags)
+        } else {
+            self.requesters = caller.holders();
+            Some(Approval { requested_by: caller.name.clone(), flags })
+        };
+        self.ask_for(approval, is_further_work);
+    }
+
+    /// Checks that no one person could have both asked for the pending approval and given it.
+    pub(crate) fn check_is_second_person(&self, caller: &Token) -> Result<(), Refusal> {
+        let Some(Approval { requested_by, .. }) = self.pending_approval() else { return Ok(()) };
+        let has_asked = |holder: &String| {
+            self.requesters.iter().chain([requested_by]).any(|other| may_be_same(holder, other))
+        };
+        let Some(person) = caller.holders().into_iter().find(has_asked) else { return Ok(()) };
+        let message = match person_of(requested_by) == person_of(&caller.name) {
+            true => "you cannot approve your own request".into(),
+            false => format!(
+                "{} cannot approve a request of {requested_by}: {person} could act as both",
+                caller.name
+            ),
+        };
+        let hint = format!("ask a colleague to run `{}`", self.approve_command());
+        Err(Refusal::forbidden("own-task", message, &hint))
+    }
+
     /// Returns the approval that the task waits for in its queue.
     pub fn pending_approval(&self) -> Option<&Approval> {
         self.approval.as_ref().filter(|_| self.phase == Phase::Waiting)

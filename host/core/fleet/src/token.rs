@@ -26,10 +26,47 @@ impl Role {
     }
 }
 
+/// The rights that one group of the identity provider gives. The keys are those of a [`Token`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "`Token` describes them")]
+pub struct Group {
+    pub name: String,
+    pub role: Role,
+    #[serde(default)]
+    pub labels: BTreeMap<String, String>,
+    #[serde(default)]
+    pub commands: BTreeSet<String>,
+    #[serde(default)]
+    pub allow_shell: bool,
+    #[serde(default)]
+    pub allow_cql: bool,
+    #[serde(default)]
+    pub allow_stress: bool,
+}
+
+/// The people behind a token.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Owner {
+    /// The person to whom it belongs. A token without one counts as a person of its own.
+    pub person: Option<String>,
+    /// The people who have created it, or the tokens that led to it. They could know its secret.
+    pub makers: BTreeSet<String>,
+    /// The groups of a login that has several, strongest first.
+    #[serde(skip)]
+    pub groups: Vec<Group>,
+}
+
+impl Owner {
+    fn is_unknown(&self) -> bool {
+        self.person.is_none()
+    }
+}
+
 /// A token, without its secret. Times are milliseconds since 1970.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token {
-    /// The name of its owner, which appears in jobs and in the audit log.
+    /// Its name. That of a [caller](Self::to_caller) appears in jobs and in the audit log.
     pub name: String,
     /// The SHA-256 digest of its secret.
     pub digest: String,
@@ -53,6 +90,14 @@ pub struct Token {
     pub created_at: u64,
     /// The time from which it is refused; `None` for never.
     pub expires_at: Option<u64>,
+    /// Its person.
+    #[serde(default, skip_serializing_if = "Owner::is_unknown")]
+    pub owner: Owner,
+}
+
+/// Returns the person in a caller's name, which is `PERSON`, `PERSON/TOKEN` or `TOKEN`.
+pub fn person_of(caller: &str) -> &str {
+    caller.split_once('/').map_or(caller, |(person, _)| person)
 }
 
 /// Checks the name of a token or a schedule.
@@ -64,6 +109,49 @@ pub fn check_name(name: &str) -> Result<(), Refusal> {
 }
 
 impl Token {
+    /// Returns a stored token as it acts: under the name `PERSON/TOKEN`, if it has a person.
+    pub fn to_caller(&self) -> Self {
+        let prefix = self.owner.person.as_ref().map(|person| format!("{person}/"));
+        Self { name: prefix.unwrap_or_default() + &self.name, ..self.clone() }
+    }
+
+    /// Returns the owner of a token that this caller creates; by default, the caller's person.
+    pub fn owner_of_new_token(&self, person: Option<String>) -> Owner {
+        let own = &self.owner;
+        let makers = own.makers.iter().chain(&own.person).cloned().collect();
+        Owner { person: person.or_else(|| own.person.clone()), makers, groups: Vec::new() }
+    }
+
+    pub(crate) fn with_rights_of(&self, group: &Group) -> Self {
+        let Group { name: _, role, labels, commands, allow_shell, allow_cql, allow_stress } =
+            group.clone();
+        let owner = Owner { groups: Vec::new(), ..self.owner.clone() };
+        Self { role, labels, commands, allow_shell, allow_cql, allow_stress, owner, ..self.clone() }
+    }
+
+    /// Returns the caller with the rights of each group in turn. One must allow a whole request.
+    pub fn by_group(&self) -> Vec<Self> {
+        match &self.owner.groups[..] {
+            [] => vec![self.clone()],
+            groups => groups.iter().map(|group| self.with_rights_of(group)).collect(),
+        }
+    }
+
+    /// Returns the highest role that the caller has anywhere.
+    pub fn highest_role(&self) -> Role {
+        self.owner.groups.iter().map(|group| group.role).fold(self.role, Role::max)
+    }
+
+    /// Returns the rights that decide which buttons a page about this cluster has.
+    pub fn on(&self, cluster: &Cluster) -> Self {
+        let mut groups = self.owner.groups.clone();
+        groups.retain(|group| cluster.has_labels(&group.labels));
+        let Some(strongest) = groups.first() else { return self.clone() };
+        let mut rights = self.with_rights_of(strongest);
+        rights.owner.groups = groups;
+        rights
+    }
+
     /// Returns `true` if the token has not expired.
     pub fn is_valid(&self, now: u64) -> bool {
         self.expires_at.is_none_or(|end| now < end)
@@ -78,6 +166,7 @@ impl Token {
     /// Returns `true` if the cluster is in the token's scope.
     pub fn may_see(&self, cluster: &Cluster) -> bool {
         cluster.has_labels(&self.labels)
+            || self.owner.groups.iter().any(|group| cluster.has_labels(&group.labels))
     }
 
     /// Checks that the token may run and control a command.

@@ -28,6 +28,9 @@ pub struct NewToken {
     pub allow_cql: bool,
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub allow_stress: bool,
+    /// The person to whom it belongs; by default, the caller's.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub person: Option<String>,
     /// 90d by default.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub expires_in: Option<String>,
@@ -53,6 +56,14 @@ pub struct Token {
     pub certificate: Option<String>,
     pub created: Timestamp,
     pub expires: Option<Timestamp>,
+    /// Only if it belongs to a person.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub person: Option<String>,
+    /// Only for a login with several groups: the rights of each, under the group's name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
+    pub groups: Vec<Token>,
     /// Only when it is created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]

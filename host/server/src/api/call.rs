@@ -18,16 +18,20 @@ const LAST_TASK: &str = "last";
 /// The length limit of a parser's message, which may quote the request.
 const MAX_ERROR_CHARS: usize = 1_000;
 
+#[derive(Clone)]
 pub(super) enum Payload {
     Json(Vec<u8>),
     /// A body that the handler takes and reads itself.
-    Stream(Mutex<Option<Incoming>>),
+    Stream(Arc<Mutex<Option<Incoming>>>),
 }
 
+#[derive(Clone)]
 pub(super) struct Call {
     pub(super) state: Arc<State>,
     pub(super) inspections: Arc<Semaphore>,
     pub(super) token: Token,
+    /// The caller with all groups. It decides what `last` or a label means, never what is allowed.
+    pub(super) all_groups: Token,
     /// The names in the path, in order.
     pub(super) names: Vec<String>,
     pub(super) query: Query,
@@ -158,6 +162,9 @@ impl Call {
     /// Returns the cluster that the path names, for a request that only its leader can answer.
     pub(super) fn led_cluster(&self) -> Result<Cluster, Problem> {
         let cluster = self.cluster()?;
+        if cluster.life.creation.is_some() {
+            cluster.check_is_ready()?;
+        }
         self.state.check_leads(&cluster.pool())?;
         Ok(cluster)
     }
@@ -178,14 +185,22 @@ impl Call {
         if let Some(task) = active {
             return Ok(task);
         }
-        let visible = TaskFilter { clusters: self.scope(), ..TaskFilter::default() };
+        let clusters = self.state.fleet().scope_of(&self.all_groups);
+        let visible = TaskFilter { clusters, ..TaskFilter::default() };
         let (filter, limit) = match name {
             LAST_TASK => (TaskFilter { by: Some(self.token.name.clone()), ..visible }, 1),
             prefix => (TaskFilter { id_prefix: Some(prefix.into()), ..visible }, 2),
         };
         let mut found = self.state.reader.tasks(filter, limit).await?;
         match (found.pop(), found.pop()) {
-            (Some(task), None) => Ok(task),
+            (Some(task), None) => {
+                let fleet = self.state.fleet();
+                // Only another group has the task.
+                if !fleet.may_see_cluster(&self.token, &task.cluster) {
+                    fleet.cluster_for(&self.token, &task.cluster)?;
+                }
+                Ok(task)
+            }
             (Some(one), Some(other)) => {
                 let text =
                     format!("the id {name} is ambiguous: it matches {} and {}", one.id, other.id);

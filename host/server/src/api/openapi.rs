@@ -34,7 +34,7 @@ fn parameters(route: &Route, all: &[Route]) -> Vec<Value> {
     let headers = [
         (
             "Idempotency-Key",
-            route.method == "POST" && !is_check_in,
+            route.method == "POST" && matches!(route.action, Action::Call(..)),
             "A repeat within 24 hours gets the first answer",
         ),
         ("Join-Token", is_check_in, "The join token, until the server knows the machine's key"),
@@ -101,7 +101,9 @@ fn operation(route: &Route, all: &[Route], schemas: &mut Schemas) -> Value {
     match route.action {
         Action::Call(access, _) => operation["x-role"] = json!(access.role()),
         Action::CheckIn => operation["security"] = json!([{ "machine": [] }]),
-        Action::Live | Action::Ready | Action::Document => operation["security"] = json!([]),
+        Action::Live | Action::Ready | Action::Document | Action::LogIn => {
+            operation["security"] = json!([])
+        }
     }
     let body = match route.input {
         Input::Nothing => return operation,

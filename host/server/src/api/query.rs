@@ -31,7 +31,7 @@ pub(super) const LIMIT: Parameter =
 pub(super) const CURSOR: Parameter = ("cursor", Kind::Text, "The `next` of the previous page");
 
 /// A checked query.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Query(Vec<(&'static str, String)>);
 
 pub(super) fn bad_query(name: &str, why: &str) -> Problem {

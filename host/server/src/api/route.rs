@@ -27,8 +27,9 @@ impl Access {
 
     pub(super) fn check(self, token: &Token) -> Result<(), Refusal> {
         let (name, needed) = (&token.name, self.role().as_str());
-        let message = if token.role < self.role() {
-            format!("this needs the role {needed}, but token {name} is {}", token.role.as_str())
+        let role = token.highest_role();
+        let message = if role < self.role() {
+            format!("this needs the role {needed}, but token {name} is {}", role.as_str())
         } else if self == Self::Admin && !token.is_full_admin() {
             format!("this needs an admin without a scope, but token {name} has one")
         } else {
@@ -46,6 +47,8 @@ pub(super) enum Action {
     Document,
     /// A machine's check-in, which has its own credentials.
     CheckIn,
+    /// A login of the command line, which has no token yet.
+    LogIn,
     Call(Access, RouteHandler),
 }
 

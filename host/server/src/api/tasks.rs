@@ -9,7 +9,10 @@ use crate::{
     store::TaskFilter,
 };
 use hyper::StatusCode;
-use quorate_fleet::{Cluster, Record, Refusal, Submission, Task, check_digest};
+use quorate_contract::ClusterChange;
+use quorate_fleet::{
+    Cluster, Record, Refusal, Submission, Task, check_digest, check_keeps_cluster,
+};
 use quorate_ports::JobId;
 use quorate_rest as rest;
 use quorate_views::parse_date_time;
@@ -38,8 +41,13 @@ fn select_clusters(call: &Call, new: &rest::NewTask) -> Result<Vec<Cluster>, Ref
             Err(Refusal::invalid("plan_digest", "a plan belongs to one cluster, not to labels"))
         }
         (None, Some(labels)) if !labels.is_empty() => {
-            let matches = |it: &&Cluster| call.token.may_see(it) && it.has_labels(labels);
+            let matches = |it: &&Cluster| {
+                call.all_groups.may_see(it) && it.has_labels(labels) && it.life.is_ready()
+            };
             let found: Vec<Cluster> = fleet.clusters.values().filter(matches).cloned().collect();
+            for cluster in &found {
+                fleet.cluster_for(&call.token, &cluster.name)?;
+            }
             let none = Refusal::invalid("labels", "no cluster has all of them");
             Some(found)
                 .filter(|it| !it.is_empty())
@@ -62,14 +70,23 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
         }
         clusters.push((cluster.name, needs?));
     }
-    let rest::NewTask { request, fail_fast: fails_fast, plan_digest, .. } = new;
+    let rest::NewTask { request, fail_fast: fails_fast, plan_digest, labels, .. } = new;
     let command = specs::manifest(&call.state, &request).await?;
+    if labels.is_some() {
+        check_keeps_cluster(&command)?;
+    }
     let (risks, spellings) =
         (request.declared_risks(&command), quorate_spec::FlagSpellings::of(&command));
     let submission = Submission { request, clusters, risks, fails_fast, plan_digest };
     call.commit(move |fleet, token, now| {
         let mut tasks = fleet.submit(token, submission, now)?;
-        tasks.iter_mut().for_each(|task| task.spellings = Some(spellings.clone()));
+        for task in &mut tasks {
+            task.spellings = Some(spellings.clone());
+            if command.cluster_change == Some(ClusterChange::Delete) {
+                fleet.request_deletion(token, task, &command)?;
+            }
+            fleet.cluster_for(token, &task.cluster)?.check_admits(task)?;
+        }
         Ok(enqueue(tasks, now))
     })
     .await

@@ -4,17 +4,28 @@ use super::{
     clusters::check_command_names,
 };
 use crate::{
-    http::reply::Reply, json::token_json, problem::Problem, requests::tokens::new_secret,
-    state::Change, store::digest::sha256_hex,
+    http::reply::Reply,
+    json::token_json,
+    problem::Problem,
+    requests::tokens::{new_secret, stored_token},
+    state::Change,
+    store::digest::sha256_hex,
 };
 use hyper::StatusCode;
-use quorate_fleet::{Fleet, Record, Refusal, Role, Token, check_digest, check_name, parse_period};
+use quorate_fleet::{
+    Fleet, Record, Refusal, Role, Token, check_digest, check_name, parse_period, parse_person,
+};
 use quorate_rest as rest;
 use quorate_spec::check_job_id;
 
 const DEFAULT_LIFETIME: &str = "90d";
 
-fn build_token(new: rest::NewToken, secret: &str, now: u64) -> Result<Token, Refusal> {
+fn build_token(
+    new: rest::NewToken,
+    maker: &Token,
+    secret: &str,
+    now: u64,
+) -> Result<Token, Refusal> {
     let rest::NewToken {
         name, role, labels, commands, allow_shell, expires_in, certificate, ..
     } = new;
@@ -42,6 +53,7 @@ fn build_token(new: rest::NewToken, secret: &str, now: u64) -> Result<Token, Ref
         allow_stress: new.allow_stress,
         created_at: now,
         expires_at,
+        owner: maker.owner_of_new_token(new.person.as_deref().map(parse_person).transpose()?),
     })
 }
 
@@ -70,7 +82,7 @@ fn check_is_new(fleet: &Fleet, new: &Token) -> Result<(), Refusal> {
 }
 
 pub(super) async fn me(call: Call) -> Result<Reply, Problem> {
-    let mut me = token_json(&call.token);
+    let mut me = token_json(stored_token(&call.state.fleet(), &call.token).unwrap_or(&call.token));
     me.server_version = Some(call.state.options.version.clone());
     Ok(Reply::json(&me))
 }
@@ -83,8 +95,9 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     let (new, secret, key): (rest::NewToken, _, _) =
         (call.json()?, new_secret()?, call.reply_key.clone());
     check_command_names(&call, "commands", &new.commands).await?;
+    let maker = call.token.clone();
     let decide = move |fleet: &Fleet, now| {
-        let token = build_token(new, &secret, now)?;
+        let token = build_token(new, &maker, &secret, now)?;
         check_is_new(fleet, &token)?;
         let json = rest::Token { secret: Some(secret), ..token_json(&token) };
         let mut reply = Reply::json(&json).status(StatusCode::CREATED);
@@ -97,22 +110,22 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     call.state.commit(Some(call.token.name.clone()), decide).await
 }
 
+pub(super) fn revocation(fleet: &Fleet, name: &str, now: u64) -> Result<Vec<Record>, Refusal> {
+    if !fleet.tokens.contains_key(name) {
+        // Somebody may have given the secret instead of the name.
+        let shown = if name.starts_with("qrt_") { "qrt_…" } else { name };
+        return Err(Refusal::not_found("unknown-token", shown, "quorate token list"));
+    }
+    let is_other_admin = |it: &Token| it.name != name && it.is_full_admin() && it.is_valid(now);
+    if !fleet.tokens.values().any(is_other_admin) {
+        let message = format!("token {name} is the last admin");
+        return Err(Refusal::conflict("last-admin", message, "create another admin first"));
+    }
+    Ok(vec![Record::TokenRevoked { token: name.into() }])
+}
+
 pub(super) async fn revoke(call: Call) -> Result<Reply, Problem> {
     let name = call.name().to_owned();
-    call.commit(move |fleet, _, now| {
-        if !fleet.tokens.contains_key(&name) {
-            // Somebody may have given the secret instead of the name.
-            let shown = if name.starts_with("qrt_") { "qrt_…" } else { &name };
-            return Err(Refusal::not_found("unknown-token", shown, "quorate token list").into());
-        }
-        let is_other_admin = |it: &Token| it.name != name && it.is_full_admin() && it.is_valid(now);
-        if !fleet.tokens.values().any(is_other_admin) {
-            let message = format!("token {name} is the last admin");
-            return Err(
-                Refusal::conflict("last-admin", message, "create another admin first").into()
-            );
-        }
-        Ok((vec![Record::TokenRevoked { token: name }], Reply::no_content()))
-    })
-    .await
+    call.commit(move |fleet, _, now| Ok((revocation(fleet, &name, now)?, Reply::no_content())))
+        .await
 }

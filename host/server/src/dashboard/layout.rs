@@ -50,7 +50,7 @@ pub(super) fn document(page: &Page, viewer: Option<Viewer<'_>>) -> Reply {
                 }
             }
             body data-version=(*assets::VERSION) data-live[page.is_live]
-                data-user=[viewer.map(|it| &it.token.name)] {
+                data-user=[viewer.map(|it| quorate_fleet::person_of(&it.token.name))] {
                 @if let Some(viewer) = viewer { (menu(page, viewer)) }
                 main #main tabindex="-1" { (page.body) }
                 aside aria-label="Messages" {
@@ -77,11 +77,11 @@ fn menu(page: &Page, Viewer { token, form_token }: Viewer<'_>) -> Markup {
             }
             .account {
                 span #connection {}
-                @if token.role >= Role::Operator {
+                @if token.highest_role() >= Role::Operator {
                     a.button href="/run" { "Run a command" }
                 }
                 button #theme .quiet type="button" title="Switch between light and dark" hidden {}
-                span.user { (token.name) small { (token.role.as_str()) } }
+                span.user { (token.name) small { (token.highest_role().as_str()) } }
                 form method="post" action="/logout" {
                     input type="hidden" name="form-token" value=(form_token);
                     button.quiet { "Log out" }

@@ -1,6 +1,6 @@
 //! Logs browsers in and out. The cookie is random, and only its digest is stored.
 use super::{
-    fields::Fields,
+    fields::{Fields, query_string},
     layout::{Viewer, document, redirect},
     page::Page,
     widgets::problem_notice,
@@ -9,16 +9,37 @@ use crate::{
     api::{Api, too_many},
     http::{listener::Peer, rate_limit::RateLimit, reply::Reply},
     problem::Problem,
-    requests::tokens::{authenticate, random_text},
+    requests::tokens::{authenticate, random_text, stored_token},
     state::State,
     store::digest::sha256_hex,
 };
 use hyper::{HeaderMap, StatusCode, header};
 use maud::html;
-use quorate_fleet::{Fleet, Login, Record, Token};
+use quorate_fleet::{Fleet, Login, LoginKind, Record, Token};
 use std::{sync::Arc, time::Instant};
 
 const COOKIE_PREFIX: &str = "quorate_login_";
+
+/// Returns a header's value; empty if it is missing.
+pub(super) fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
+    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+/// Returns the names and values of a request's cookies.
+pub(super) fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+    let lines = headers.get_all(header::COOKIE).iter();
+    let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    cookies.filter_map(|cookie| str::from_utf8(cookie).ok()?.trim().split_once('='))
+}
+
+/// Returns the caller whose cookie has this digest; `None` if the login has ended.
+fn caller_of(state: &State, digest: &str) -> Option<Token> {
+    let (fleet, now) = (state.fleet(), state.now());
+    match fleet.people.login(LoginKind::Browser, digest, now) {
+        Some(login) => Some(login.to_caller()),
+        None => fleet.token_of_login(digest, now).map(Token::to_caller),
+    }
+}
 
 /// A browser that is logged in.
 #[derive(Clone)]
@@ -32,7 +53,7 @@ pub(super) struct User {
 
 impl User {
     pub(super) fn is_logged_in(&self, state: &State) -> bool {
-        state.fleet().token_of_login(&self.digest, state.now()).is_some()
+        caller_of(state, &self.digest).is_some()
     }
 
     pub(super) fn has_form_token(&self, sent: &str) -> bool {
@@ -46,17 +67,25 @@ impl User {
 }
 
 pub(super) struct Logins {
-    state: Arc<State>,
-    api: Arc<Api>,
+    pub(super) state: Arc<State>,
+    pub(super) api: Arc<Api>,
     /// Browsers always reach the server over TLS.
     is_https: bool,
     /// Successful logins by token. Each is a record, and even a viewer can log in.
-    rate: RateLimit,
+    pub(super) rate: RateLimit,
+    /// Steps of single sign-on, by address. Each sends requests to the identity provider.
+    pub(super) attempts: RateLimit,
 }
 
 impl Logins {
     pub(super) fn new(state: Arc<State>, api: Arc<Api>, is_https: bool) -> Self {
-        Self { state, api, is_https, rate: RateLimit::new(0.2, 50.0) }
+        Self {
+            state,
+            api,
+            is_https,
+            rate: RateLimit::new(0.2, 50.0),
+            attempts: RateLimit::new(2.0, 100.0),
+        }
     }
 
     /// Returns the user of a request; `None` if it has no valid cookie.
@@ -65,25 +94,22 @@ impl Logins {
     }
 
     fn users_of(&self, headers: &HeaderMap) -> impl Iterator<Item = User> {
-        let lines = headers.get_all(header::COOKIE).iter();
-        let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-        let pairs = cookies.filter_map(|it| str::from_utf8(it).ok()?.trim().split_once('='));
-        pairs.filter(|(name, _)| name.starts_with(COOKIE_PREFIX)).filter_map(|(_, secret)| {
-            let digest = sha256_hex(secret.as_bytes());
-            let token = self.state.fleet().token_of_login(&digest, self.state.now())?.clone();
-            Some(User {
-                token,
-                digest,
-                form_token: sha256_hex(format!("form {secret}").as_bytes()),
-            })
-        })
+        cookies(headers).filter(|(name, _)| name.starts_with(COOKIE_PREFIX)).filter_map(
+            |(_, secret)| {
+                let digest = sha256_hex(secret.as_bytes());
+                let token = caller_of(&self.state, &digest)?;
+                Some(User {
+                    token,
+                    digest,
+                    form_token: sha256_hex(format!("form {secret}").as_bytes()),
+                })
+            },
+        )
     }
 
     /// Returns a `Set-Cookie` value. Browsers share cookies between the ports of a host, so the
     /// name has the port: tunnels to two servers must not log each other out.
-    fn cookie(&self, headers: &HeaderMap, secret: &str, lifetime_ms: u64) -> String {
-        let text = |name| headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or_default();
-        let origin = text(header::ORIGIN);
+    pub(super) fn cookie(&self, origin: &str, secret: &str, lifetime_ms: u64) -> String {
         let port: u16 = origin.rsplit(':').next().and_then(|it| it.parse().ok()).unwrap_or(0);
         let secure = if self.is_https || origin.starts_with("https:") { "; Secure" } else { "" };
         let seconds = lifetime_ms / 1000;
@@ -95,19 +121,33 @@ impl Logins {
     }
 
     /// Returns the login page. `next` is the path that follows it.
-    pub(super) fn page(&self, next: &str, problem: Option<&Problem>, peer: &Peer) -> Reply {
+    pub(super) fn page(
+        &self,
+        next: &str,
+        problem: Option<&Problem>,
+        headers: &HeaderMap,
+        peer: &Peer,
+    ) -> Reply {
+        // The attempt's cookie must belong to the host to which the provider returns.
+        let sign_on = self.state.options.sign_on.as_ref().map(|sign_on| {
+            let origin = sign_on.provider().config.origin(header_text(headers, header::HOST));
+            format!("{origin}/login/sso{}", query_string([("next", next)]))
+        });
         let certificate = peer.certificate.as_deref();
         let known = authenticate(&self.state.fleet(), None, certificate, self.state.now()).ok();
         let body = html! {
             form.login.card method="post" action="/login" {
                 h1 { "Log in to quorate" }
                 @if let Some(problem) = problem { (problem_notice(problem)) }
+                @if let Some(url) = &sign_on {
+                    a.button.primary href=(url) autofocus { "Use single sign-on" }
+                }
                 input type="hidden" name="next" value=(next);
                 .field {
                     label for="token" { "Token" }
-                    input #token type="password" name="token" autofocus required[known.is_none()]
-                        autocomplete="current-password" placeholder="qrt_…"
-                        aria-describedby="token-help";
+                    input #token type="password" name="token" autofocus[sign_on.is_none()]
+                        required[known.is_none()] autocomplete="current-password"
+                        placeholder="qrt_…" aria-describedby="token-help";
                     p #token-help .help {
                         @if let Some(token) = &known {
                             "Leave it empty to log in as " b { (token.name) }
@@ -118,7 +158,7 @@ impl Logins {
                         }
                     }
                 }
-                button.primary { "Log in" }
+                button.primary[sign_on.is_none()] { "Log in" }
             }
         };
         let status = problem.map_or(StatusCode::OK, |problem| problem.status);
@@ -128,18 +168,16 @@ impl Logins {
     pub(super) async fn log_in(&self, headers: &HeaderMap, form: &Fields, peer: &Peer) -> Reply {
         let login = async {
             let created = self.create_login(form, peer).await?;
-            // A login through another port of this host would hide the new one.
-            for earlier in Vec::from_iter(self.users_of(headers)) {
-                self.end_login(&earlier).await?;
-            }
+            self.end_earlier_logins(headers).await?;
             Ok(created)
         };
+        let origin = header_text(headers, header::ORIGIN);
         match login.await {
             Ok((secret, lifetime_ms)) => redirect(form.text("next"))
-                .header("set-cookie", self.cookie(headers, &secret, lifetime_ms)),
+                .header("set-cookie", self.cookie(origin, &secret, lifetime_ms)),
             Err(problem) => {
                 self.api.audit_refusal(("POST", "/login"), &problem, None, peer).await;
-                self.page(form.text("next"), Some(&problem), peer)
+                self.page(form.text("next"), Some(&problem), headers, peer)
             }
         }
     }
@@ -159,20 +197,41 @@ impl Logins {
         let (digest, address) = (sha256_hex(secret.as_bytes()), peer.address.to_string());
         let lifetime_ms = self.state.commit(Some(name), move |fleet, now| {
             // The token may have been replaced meanwhile.
-            let login = Login::new(&find_token(fleet, now)?, digest, address, now);
+            let token = stored_token(fleet, &find_token(fleet, now)?).ok_or_else(|| {
+                let (text, hint) =
+                    ("this token is only for the command line", "use single sign-on");
+                Problem::new(StatusCode::UNAUTHORIZED, "wrong-token", text, hint)
+            })?;
+            let login = Login::new(token, digest, address, now);
             let lifetime_ms = login.expires_at - now;
             Ok((vec![Record::LoggedIn(login)].into(), lifetime_ms))
         });
         Ok((secret, lifetime_ms.await?))
     }
 
+    /// Ends the browser's logins. One through another port of this host would hide a new one.
+    pub(super) async fn end_earlier_logins(&self, headers: &HeaderMap) -> Result<(), Problem> {
+        for earlier in Vec::from_iter(self.users_of(headers)) {
+            self.end_login(&earlier).await?;
+        }
+        Ok(())
+    }
+
     async fn end_login(&self, user: &User) -> Result<(), Problem> {
-        let records = vec![Record::LoggedOut { digest: user.digest.clone() }];
-        self.state.commit(Some(user.token.name.clone()), |_, _| Ok((records.into(), ()))).await
+        let digest = user.digest.clone();
+        let ended = self.state.commit(Some(user.token.name.clone()), move |fleet, now| {
+            let record = match fleet.people.login(LoginKind::Browser, &digest, now) {
+                Some(login) => login.end(),
+                None => Record::LoggedOut { digest },
+            };
+            Ok((vec![record].into(), ()))
+        });
+        ended.await
     }
 
     pub(super) async fn log_out(&self, headers: &HeaderMap, user: &User) -> Result<Reply, Problem> {
         self.end_login(user).await?;
-        Ok(redirect("/login").header("set-cookie", self.cookie(headers, "", 0)))
+        Ok(redirect("/login")
+            .header("set-cookie", self.cookie(header_text(headers, header::ORIGIN), "", 0)))
     }
 }

@@ -3,7 +3,7 @@ use super::{fields::Fields, followed_jobs::FollowedJobs};
 use crate::{problem::Problem, state::State};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use quorate_fleet::{Refusal, Role, Task, Token};
+use quorate_fleet::{Owner, Refusal, Role, Task, Token};
 use quorate_ring::parse::is_unprintable;
 use std::sync::Arc;
 
@@ -76,9 +76,20 @@ impl PageContext {
             certificate: None,
             created_at: 0,
             expires_at: None,
+            owner: Owner { groups: token.owner.groups.clone(), ..Owner::default() },
             ..token.clone()
         };
-        Self { state: state.clone(), jobs: jobs.clone(), rights, query, form_token }
+        let context = Self { state: state.clone(), jobs: jobs.clone(), rights, query, form_token };
+        match context.query.is_set("command") {
+            true => context.on(context.query.text("cluster")),
+            false => context,
+        }
+    }
+
+    /// Returns the context for a page about one cluster, without the user's groups for others.
+    pub(super) fn on(&self, cluster: &str) -> Self {
+        let rights = self.state.fleet().clusters.get(cluster).map(|found| self.rights.on(found));
+        Self { rights: rights.unwrap_or_else(|| self.rights.clone()), ..self.clone() }
     }
 
     /// Renders the hidden field that every form of a page needs, unless it joins the form `act`.
@@ -87,11 +98,11 @@ impl PageContext {
     }
 
     pub(super) fn is_operator(&self) -> bool {
-        self.rights.role >= Role::Operator
+        self.rights.highest_role() >= Role::Operator
     }
 
     pub(super) fn may_run(&self, command: &str) -> bool {
-        self.rights.check_command(command).is_ok()
+        self.rights.by_group().iter().any(|rights| rights.check_command(command).is_ok())
     }
 
     pub(super) fn check_is_admin(&self) -> Result<(), Problem> {

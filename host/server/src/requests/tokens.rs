@@ -8,7 +8,8 @@ use crate::{
 use data_encoding::BASE64URL_NOPAD;
 use hyper::StatusCode;
 use quorate_engine::EngineError;
-use quorate_fleet::{Fleet, Record, Role, Token};
+use quorate_fleet::{Fleet, LoginKind, Record, Role, Token};
+use quorate_rest::LOGIN_PREFIX;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::{path::PathBuf, sync::Arc};
 
@@ -48,7 +49,7 @@ pub(crate) async fn ensure_admin_token(state: &Arc<State>) -> Result<bool, Engin
     Ok(state.commit(None, decide).await?)
 }
 
-fn admin_token(secret: &str, now: u64) -> Token {
+pub(crate) fn admin_token(secret: &str, now: u64) -> Token {
     Token {
         name: ADMIN.into(),
         digest: sha256_hex(secret.as_bytes()),
@@ -61,6 +62,7 @@ fn admin_token(secret: &str, now: u64) -> Token {
         allow_stress: true,
         created_at: now,
         expires_at: None,
+        owner: Default::default(),
     }
 }
 
@@ -78,19 +80,28 @@ pub(crate) fn authenticate(
         (Some(header), _) => {
             let bearer =
                 header.split_at_checked(7).filter(|it| it.0.eq_ignore_ascii_case(b"Bearer "));
+            if let Some(secret) = bearer.map(|(_, secret)| secret.trim_ascii())
+                && secret.starts_with(LOGIN_PREFIX.as_bytes())
+            {
+                return match fleet.people.login(LoginKind::CommandLine, &sha256_hex(secret), now) {
+                    Some(login) => Ok(login.to_caller()),
+                    None => refuse("expired-token", "your login has ended", "run `quorate login`"),
+                };
+            }
             // Comparing digests leaks nothing about a secret through its timing.
             let digest = bearer.map(|(_, secret)| sha256_hex(secret.trim_ascii()));
             tokens.find(|token| Some(&token.digest) == digest.as_ref())
         }
         (None, Some(_)) => tokens.find(|token| token.certificate.as_deref() == certificate),
         (None, None) => {
-            let hint = "set QUORATE_TOKEN_FILE, or send the header `Authorization: Bearer TOKEN`";
+            let hint = "set QUORATE_TOKEN_FILE, or send the header `Authorization: Bearer TOKEN`; \
+                        with single sign-on, run `quorate login`";
             return refuse("no-token", "the server needs a token", hint);
         }
     };
     let hint = "ask an admin to run `quorate token create`";
     match found {
-        Some(token) if token.is_valid(now) => Ok(token.clone()),
+        Some(token) if token.is_valid(now) => Ok(token.to_caller()),
         Some(token) => refuse("expired-token", &format!("token {} has expired", token.name), hint),
         None => refuse("wrong-token", "the server does not know this token", hint),
     }
@@ -98,5 +109,15 @@ pub(crate) fn authenticate(
 
 /// Returns `true` if a token that was authenticated earlier still exists and has not expired.
 pub(crate) fn is_still_valid(state: &State, token: &Token) -> bool {
-    state.fleet().tokens.get(&token.name) == Some(token) && token.is_valid(state.now())
+    let (fleet, now) = (state.fleet(), state.now());
+    stored_token(&fleet, token).is_some_and(|stored| stored.is_valid(now))
+        || [LoginKind::CommandLine, LoginKind::Browser]
+            .iter()
+            .any(|kind| fleet.people.login(*kind, &token.digest, now).is_some())
+}
+
+/// Returns a caller's token under its own name; `None` for a login, or if it was revoked.
+pub(crate) fn stored_token<'a>(fleet: &'a Fleet, caller: &Token) -> Option<&'a Token> {
+    let stored = fleet.tokens.get(caller.name.rsplit('/').next()?);
+    stored.filter(|stored| stored.digest == caller.digest)
 }

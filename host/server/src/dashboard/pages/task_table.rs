@@ -102,7 +102,8 @@ pub(super) fn approve_button(task: &Task) -> Markup {
     // With another id, a live page closes the open dialog instead of changing its text.
     let id = format!("approve-{}-{revision}", task.id);
     let action = Action::new(id, "Approve", target).confirmed(question);
-    html! { span.approval data-requester=(approval.requested_by) { (action) } }
+    let requester = quorate_fleet::person_of(&approval.requested_by);
+    html! { span.approval data-requester=(requester) { (action) } }
 }
 
 pub(super) async fn task_table(

@@ -1,4 +1,5 @@
 //! The tokens, and the form that creates one.
+use super::token_work;
 use crate::{
     dashboard::{
         fields::{Fields, path},
@@ -51,19 +52,24 @@ pub(in crate::dashboard) fn read_form(form: &Fields) -> Result<rest::NewToken, P
         allow_stress,
         expires_in: form.trimmed("expires_in").map(String::from),
         certificate: None,
+        person: form.trimmed("person").map(String::from),
     })
 }
 
-fn row(token: &Token, now: u64) -> Markup {
+fn row(token: &Token, work: &str, now: u64) -> Markup {
     let rest::Token { allow_shell, allow_cql, allow_stress, .. } = token_json(token);
     let permissions = PERMISSIONS.into_iter().zip([allow_shell, allow_cql, allow_stress]);
     let permissions = permissions.filter_map(|((_, label, _), is_given)| is_given.then_some(label));
     let target = path(&["tokens", &token.name, "revoke"]);
-    let revoke = Action::new(format!("revoke-{}", token.name), "Revoke", target)
-        .confirmed(format!("Token {} stops working at once, and its logins end.", token.name));
+    let revoke = Action::new(format!("revoke-{}", token.name), "Revoke", target).confirmed(
+        format!("Token {} stops working at once, and its logins end.{work}", token.name),
+    );
     html! {
         tr id={ "token-" (token.name) } {
-            td { b { (token.name) } }
+            td {
+                b { (token.name) }
+                @if let Some(person) = &token.owner.person { small { (person) } }
+            }
             td { (token.role.as_str()) }
             td.wide {
                 (labels(&token.labels))
@@ -92,6 +98,7 @@ fn new_token_form(form: &Fields) -> Markup {
         .body {
             @let name = input("name", "Name", "It appears in jobs and in the audit log");
             (Input { is_required: true, ..name }.text())
+            (input("person", "Person", "Its owner, if that is somebody else").text())
             (input("role", "Role", "").select(ROLES))
             (input("labels", "Only clusters with these labels", "Such as `env=test`").text())
             (input("commands", "Only these commands", "Such as `repair, backup`").text())
@@ -105,7 +112,11 @@ fn new_token_form(form: &Fields) -> Markup {
 fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, Problem> {
     context.check_is_admin()?;
     let (fleet, now) = (context.state.fleet(), context.state.now());
-    let rows = html! { @for token in fleet.tokens.values() { (row(token, now)) } };
+    let rows = html! {
+        @for token in fleet.tokens.values() {
+            (row(token, &token_work::warning(&fleet, &token.name), now))
+        }
+    };
     let creation = html! {
         form method="post" action="/tokens" { (context.form_token_field()) (new_token_form(form)) }
     };
@@ -117,6 +128,7 @@ fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, P
                 section.card #tokens aria-label="Tokens" {
                     (table(&["Name", "Role", "Scope", "Expires", ""], rows))
                 }
+                (token_work::render(&fleet))
             }
             div { (card("new-token", "New token", "", creation)) }
         }

@@ -1,0 +1,107 @@
+//! The names and logins of people, and approvals between people.
+use crate::fixtures::{
+    HOUR, LIGHT, MINUTE, START, admin, fleet_of, from_json, request, submission, token,
+};
+use quorate_fleet::{
+    Fleet, Identity, LoginKind, PersonLogin, PersonRecord, Phase, Record, Role, Task, TaskResult,
+    Token,
+};
+use serde_json::json;
+
+fn made_by(maker: &Token, name: &str, role: Role, person: Option<&str>) -> Token {
+    let owner = maker.owner_of_new_token(person.map(String::from));
+    Token { owner, ..token(name, role) }.to_caller()
+}
+
+fn log_in(fleet: &mut Fleet, kind: LoginKind, digest: &str, at: u64) {
+    let login = Box::new(PersonLogin {
+        person: "ann".into(),
+        kind,
+        digest: digest.into(),
+        groups: from_json(json!([{ "name": "all", "role": "viewer" }])),
+        peer: String::new(),
+        created_at: at,
+        expires_at: at + HOUR,
+    });
+    fleet.apply(&Record::Person(PersonRecord::LoggedIn { login, code: None }), at);
+}
+
+#[test]
+fn name_belongs_to_one_subject_for_ever() {
+    let mut fleet = Fleet::default();
+    fleet.apply(&Record::TokenCreated(Box::new(admin())), START);
+    for (issuer, subject, claimed, is_verified, expected) in [
+        ("a", "1", "ann@x", false, "ann@x~1"),
+        ("a", "2", "Ann@X", true, "ann@x"),
+        ("a", "2", "married@x", true, "ann@x"),
+        ("a", "3", "ann@x", true, "ann@x~2"),
+        ("b", "2", "ann@x", true, "ann@x~3"),
+        ("a", "4", "admin", true, "admin~1"),
+        ("a", "5", "ann@x/ci", true, "person-6~1"),
+        ("a", "6", "\u{430}nn@x", true, "person-7~1"),
+        ("a", "7", "schedule:nightly", true, "person-8~1"),
+    ] {
+        let identity = Identity { issuer: issuer.into(), subject: subject.into() };
+        let (name, record) = fleet.name_person(&identity, claimed, is_verified);
+        assert_eq!(name, expected);
+        record.iter().for_each(|record| fleet.apply(record, START));
+    }
+}
+
+#[test]
+fn expired_and_surplus_logins_leave_the_state() {
+    let mut fleet = Fleet::default();
+    log_in(&mut fleet, LoginKind::Confirmed, "code", START);
+    let is_confirmed = |at| fleet.people.login(LoginKind::Confirmed, "code", at).is_some();
+    assert_eq!([START + MINUTE, START + 2 * MINUTE].map(is_confirmed), [true, false]);
+    for number in 1..=60 {
+        log_in(&mut fleet, LoginKind::Browser, &number.to_string(), START + number);
+    }
+    assert_eq!(fleet.people.end_all_logins().len(), 50);
+    assert!(fleet.people.login(LoginKind::Browser, "11", START + HOUR).is_some());
+    assert!(fleet.people.login(LoginKind::Browser, "11", START + HOUR + 11).is_none());
+    log_in(&mut fleet, LoginKind::Browser, "late", START + 2 * HOUR);
+    assert_eq!(fleet.people.end_all_logins().len(), 1);
+}
+
+#[test]
+fn second_token_is_no_second_person() {
+    let fleet = fleet_of(&["a"]);
+    let of = |name, person| made_by(&admin(), name, Role::Operator, person);
+    let forced = from_json(json!({ "command": "status", "force": true }));
+    let tasks = fleet.submit(&of("one", Some("ann")), submission("a", forced, LIGHT), START);
+    let task = tasks.unwrap().remove(0);
+    assert_eq!(task.by, "ann/one");
+    for same in [of("two", Some("ann")), of("two", Some("ann~1")), of("ann", None)] {
+        assert_eq!(fleet.approve(&same, &task, None).unwrap_err().code, "own-task");
+    }
+    for other in [of("two", Some("bob")), of("two", None), admin()] {
+        fleet.approve(&other, &task, None).unwrap();
+    }
+}
+
+#[test]
+fn admin_cannot_make_a_second_person() {
+    let fleet = fleet_of(&["a"]);
+    let [ann, bob] = ["ann", "bob"].map(|name| made_by(&admin(), "t", Role::Admin, Some(name)));
+    let invented = made_by(&ann, "x", Role::Admin, Some("eve"));
+    let hers = [
+        made_by(&ann, "y", Role::Admin, None),
+        made_by(&invented, "z", Role::Admin, Some("joe")),
+        invented,
+        ann,
+    ];
+    for asker in &hers {
+        let tasks = fleet.submit(asker, submission("a", request("delete"), LIGHT), START);
+        let mut task = tasks.unwrap().remove(0);
+        task.require_second_person(asker, "deleting");
+        let result = Some(TaskResult::Stopped);
+        let stopped = Task { phase: Phase::Ended, result, ..task.clone() };
+        for task in [task, fleet.continue_task(asker, &stopped, Default::default()).unwrap()] {
+            for approver in &hers {
+                assert_eq!(fleet.approve(approver, &task, None).unwrap_err().code, "own-task");
+            }
+            fleet.approve(&bob, &task, None).unwrap();
+        }
+    }
+}

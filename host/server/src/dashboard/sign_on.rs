@@ -1,0 +1,136 @@
+//! Sends a browser to the identity provider, and logs it in when it comes back.
+use super::{
+    fields::Fields,
+    layout::redirect,
+    login::{Logins, cookies, header_text},
+    routes::SignOnRoute,
+};
+use crate::{
+    api::too_many,
+    http::{listener::Peer, reply::Reply},
+    problem::Problem,
+    requests::tokens::random_text,
+    sign_on::{
+        SignOn,
+        claims::Claims,
+        not_set_up,
+        provider::{Attempt, refused},
+    },
+    store::digest::sha256_hex,
+};
+use data_encoding::BASE64URL_NOPAD;
+use hyper::{HeaderMap, StatusCode, header};
+use quorate_fleet::{Identity, LoginKind, PersonLogin, PersonRecord, Record};
+use std::time::Instant;
+
+/// The time that a person has at the provider.
+const ATTEMPT_SECONDS: u32 = 900;
+
+/// The longest path that follows a login. It must fit into a cookie.
+const MAX_NEXT_BYTES: usize = 1_000;
+
+/// Returns the name of an attempt's cookie, so that several tabs can log in at once. With the
+/// prefix `__Host-`, no other host of the domain can set it.
+fn cookie_name(origin: &str, state: &str) -> String {
+    let prefix = if origin.starts_with("https:") { "__Host-" } else { "" };
+    format!("{prefix}quorate_attempt_{state:.8}")
+}
+
+async fn begin(sign_on: &SignOn, origin: String, next: &str) -> Result<Reply, Problem> {
+    let attempt = Attempt { secret: random_text()?, origin };
+    let next = if next.len() <= MAX_NEXT_BYTES { next } else { "/" };
+    let cookie = format!(
+        "{}={}.{}; Path=/; Max-Age={ATTEMPT_SECONDS}; HttpOnly; SameSite=Lax{}",
+        cookie_name(&attempt.origin, &attempt.state()),
+        attempt.secret,
+        BASE64URL_NOPAD.encode(next.as_bytes()),
+        if attempt.origin.starts_with("https:") { "; Secure" } else { "" },
+    );
+    let url = sign_on.ask(move |provider| provider.begin(&attempt)).await?;
+    let reply = Reply::no_content().status(StatusCode::SEE_OTHER);
+    Ok(reply.header("location", url).header("set-cookie", cookie))
+}
+
+/// Returns this browser's attempt with this state, and the path that follows it.
+fn find_attempt(headers: &HeaderMap, origin: &str, state: &str) -> Option<(Attempt, String)> {
+    let name = cookie_name(origin, state);
+    let (secret, next) = cookies(headers).find(|cookie| cookie.0 == name)?.1.split_once('.')?;
+    let attempt = Attempt { secret: secret.into(), origin: origin.into() };
+    let next = String::from_utf8(BASE64URL_NOPAD.decode(next.as_bytes()).ok()?).ok()?;
+    (attempt.state() == state).then_some((attempt, next))
+}
+
+impl Logins {
+    /// Takes one step of single sign-on. A failure leads to the login page, where tokens work.
+    pub(super) async fn sign_on(
+        &self,
+        route: SignOnRoute,
+        (headers, query): (&HeaderMap, &Fields),
+        peer: &Peer,
+    ) -> Result<Reply, Problem> {
+        let sign_on = self.state.options.sign_on.as_ref().ok_or_else(not_set_up)?;
+        if !self.attempts.allows(&peer.address.to_string(), Instant::now()) {
+            return Err(too_many("too many logins from this address"));
+        }
+        let origin = sign_on.provider().config.origin(header_text(headers, header::HOST));
+        let (attempt, saved_next) = find_attempt(headers, &origin, query.text("state")).unzip();
+        let next = match route {
+            SignOnRoute::Begin => query.text("next"),
+            SignOnRoute::BeginForCommandLine => "/login/confirm",
+            SignOnRoute::Callback => saved_next.as_deref().unwrap_or_default(),
+        };
+        let step = async {
+            if route != SignOnRoute::Callback {
+                return begin(sign_on, origin, next).await;
+            }
+            let attempt = attempt.ok_or_else(|| {
+                refused("wrong-state", "the login began in another browser, or too long ago")
+            })?;
+            let code = query.trimmed("code").map(String::from).ok_or_else(|| {
+                let (error, text) = (query.text("error"), query.text("error_description"));
+                refused("login-denied", &format!("the provider answers {error}: {text}"))
+            })?;
+            let person = sign_on.ask(move |provider| provider.finish(&attempt, code)).await?;
+            let (secret, lifetime_ms) = self.admit(sign_on, person, peer).await?;
+            self.end_earlier_logins(headers).await?;
+            Ok(redirect(next).header("set-cookie", self.cookie(&origin, &secret, lifetime_ms)))
+        };
+        match step.await {
+            Ok(reply) => Ok(reply),
+            Err(problem) => {
+                self.api.audit_refusal(("GET", "/login/callback"), &problem, None, peer).await;
+                Ok(self.page(next, Some(&problem), headers, peer))
+            }
+        }
+    }
+
+    /// Records the login of a verified person. Returns its cookie and its lifetime.
+    async fn admit(
+        &self,
+        sign_on: &SignOn,
+        (identity, claims): (Identity, Claims),
+        peer: &Peer,
+    ) -> Result<(String, u64), Problem> {
+        let (provider, secret) = (sign_on.provider(), random_text()?);
+        let config = &provider.config;
+        let (groups, (claimed, is_verified)) = (claims.groups(config)?, claims.name(config));
+        let (name, _) = self.state.fleet().name_person(&identity, &claimed, is_verified);
+        if !self.rate.allows(&name, Instant::now()) {
+            return Err(too_many("too many logins of this person"));
+        }
+        let (digest, peer) = (sha256_hex(secret.as_bytes()), peer.address.to_string());
+        let (kind, lifetime_ms) = (LoginKind::Browser, config.lifetime_ms);
+        let recorded = self.state.commit(Some(name.clone()), move |fleet, created_at| {
+            let (person, named) = fleet.name_person(&identity, &claimed, is_verified);
+            if person != name {
+                return Err(refused("name-taken", "somebody else has just got your name"));
+            }
+            let expires_at = created_at + lifetime_ms;
+            let login = PersonLogin { person, kind, digest, groups, peer, created_at, expires_at };
+            let record = PersonRecord::LoggedIn { login: Box::new(login), code: None };
+            Ok((Vec::from_iter(named.into_iter().chain([Record::Person(record)])).into(), ()))
+        });
+        recorded.await?;
+        Ok((secret, lifetime_ms))
+    }
+}

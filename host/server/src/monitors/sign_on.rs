@@ -1,0 +1,41 @@
+//! Raises an alarm while the identity provider is unusable, and ends the logins whose groups the
+//! file of `--sso` has changed.
+use crate::{alarms::AlarmKind, sign_on::provider::Provider, state::State};
+use quorate_fleet::{Fleet, Group};
+use std::{sync::Arc, time::Duration};
+use tokio::time::{sleep, timeout};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
+
+async fn end_outdated_logins(state: &Arc<State>, groups: Vec<Group>) {
+    let records = move |fleet: &Fleet, _: u64| fleet.people.end_outdated_logins(&groups);
+    // A journal that cannot be written has an alarm of its own.
+    while state.record(records.clone()).await.is_err() {
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+/// Runs until it is dropped.
+pub(crate) async fn run(state: Arc<State>) {
+    let Some(sign_on) = &state.options.sign_on else {
+        end_outdated_logins(&state, Vec::new()).await;
+        return std::future::pending().await;
+    };
+    let (mut reloads, mut is_new, mut has_failed) = (sign_on.current.subscribe(), true, false);
+    loop {
+        // Only once, or servers with different files would keep ending each other's logins.
+        if is_new {
+            end_outdated_logins(&state, sign_on.provider().config.groups.clone()).await;
+        }
+        let failure = sign_on.ask(Provider::check).await.err().map(|problem| {
+            let cause = problem.error.text;
+            format!("{cause}; tokens still work; check the provider and the file of --sso")
+        });
+        // One lost request is no reason to wake anybody.
+        let had_failed = std::mem::replace(&mut has_failed, failure.is_some());
+        state.set_alarm(AlarmKind::LoginProvider, failure.filter(|_| had_failed));
+        let pause = if has_failed { RETRY_PAUSE } else { CHECK_INTERVAL };
+        is_new = timeout(pause, reloads.changed()).await.is_ok();
+    }
+}

@@ -1,0 +1,101 @@
+//! Reads a person's name and groups from verified claims.
+use super::config::Config;
+use quorate_fleet::{Group, Refusal};
+use serde_json::Value;
+
+/// The number of a person's groups that a refusal lists.
+const MAX_LISTED_GROUPS: usize = 20;
+
+/// The claims of the ID token, and then those of the user info, if that was needed.
+pub(crate) struct Claims(pub(super) Vec<Value>);
+
+/// Finds a claim by its name, which may be a URL, or by a path such as `realm_access.roles`.
+fn find<'a>(claims: &'a Value, name: &str) -> Option<&'a Value> {
+    claims.get(name).or_else(|| name.split('.').try_fold(claims, |value, key| value.get(key)))
+}
+
+impl Claims {
+    /// Returns the person's name, which may be empty, and whether the provider vouches for it.
+    pub(crate) fn name(&self, config: &Config) -> (String, bool) {
+        let names = self.0.iter().filter_map(|claims| {
+            let verified = &claims["email_verified"];
+            let is_verified =
+                config.name_claim == "email" && (verified == true || verified == "true");
+            let name = find(claims, &config.name_claim)?.as_str()?;
+            Some((name.to_owned(), is_verified || config.trust_name))
+        });
+        names.min_by_key(|(_, is_verified)| !is_verified).unwrap_or_default()
+    }
+
+    fn group_names(&self, config: &Config) -> Option<Vec<&str>> {
+        self.0.iter().find_map(|claims| match find(claims, &config.groups_claim)? {
+            Value::Array(names) => Some(names.iter().filter_map(Value::as_str).collect()),
+            one => Some(vec![one.as_str()?]),
+        })
+    }
+
+    /// Returns `true` if the user info could add nothing.
+    pub(super) fn is_complete(&self, config: &Config) -> bool {
+        let (name, is_verified) = self.name(config);
+        self.group_names(config).is_some()
+            && (is_verified || !name.is_empty() && config.name_claim != "email")
+    }
+
+    /// Returns the person's groups that give rights, and refuses a person without one.
+    pub(crate) fn groups(&self, config: &Config) -> Result<Vec<Group>, Refusal> {
+        let (names, claim) = (self.group_names(config).unwrap_or_default(), &config.groups_claim);
+        let mut groups = config.groups.clone();
+        groups.retain(|group| names.contains(&group.name.as_str()));
+        if !groups.is_empty() {
+            return Ok(groups);
+        }
+        let cause = if self.0.iter().any(|claims| !claims["_claim_names"][claim].is_null()) {
+            "has left your groups out, because there are too many".into()
+        } else if names.is_empty() {
+            format!("has sent no group in the claim `{claim}`")
+        } else {
+            let more = if names.len() > MAX_LISTED_GROUPS { ", and more" } else { "" };
+            format!("has sent {}{more}", names[..names.len().min(MAX_LISTED_GROUPS)].join(", "))
+        };
+        let text =
+            format!("you are in no group that may use this server: the identity provider {cause}");
+        Err(Refusal::forbidden("no-group", text, "show this message to an admin of quorate"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sign_on::config::tests::VALID;
+    use serde_json::json;
+
+    #[test]
+    fn groups_arrive_in_several_shapes() {
+        let groups = |claim: &str, claims: Value| {
+            let config = Config::parse(&format!("groups-claim = '{claim}'\n{VALID}")).unwrap();
+            Claims(vec![claims]).groups(&config).map(|groups| groups.len())
+        };
+        assert_eq!(groups("groups", json!({ "groups": "dba" })), Ok(1));
+        assert_eq!(groups("a.roles", json!({ "a": { "roles": ["x", "dba"] } })), Ok(1));
+        assert_eq!(groups("https://a.b/g", json!({ "https://a.b/g": ["dba"] })), Ok(1));
+        for (claims, cause) in [
+            (json!({ "groups": ["/other/dba", "DBA"] }), "has sent /other/dba, DBA"),
+            (json!({ "_claim_names": { "groups": "src1" } }), "too many"),
+            (json!({ "groups": null }), "no group in the claim `groups`"),
+        ] {
+            assert!(groups("groups", claims).unwrap_err().message.contains(cause), "{cause}");
+        }
+    }
+
+    #[test]
+    fn verification_covers_only_its_own_address() {
+        let claims = Claims(vec![
+            json!({ "email": "boss@x", "nickname": "boss" }),
+            json!({ "email": "ann@x", "email_verified": true, "nickname": "boss" }),
+        ]);
+        let name = |keys: &str| claims.name(&Config::parse(&format!("{keys}\n{VALID}")).unwrap());
+        assert_eq!(name(""), ("ann@x".into(), true));
+        assert_eq!(name("name-claim = 'nickname'"), ("boss".into(), false));
+        assert_eq!(name("name-claim = 'nickname'\ntrust-name = true"), ("boss".into(), true));
+    }
+}
