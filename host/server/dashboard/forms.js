@@ -1,5 +1,6 @@
-// Helps with the form of a command: uploads, the wait for a plan, and a plan that is out of date.
+// Helps with the form of a command: uploads, the fields of an action, the wait for a plan, and a plan that is out of date.
 import { send, toast } from "./actions.js";
+import { startSelectors } from "./selectors.js";
 
 /** The server's limit. */
 const MAX_UPLOAD_BYTES = 2 ** 30;
@@ -40,10 +41,33 @@ function showWait(button) {
   window.addEventListener("pageshow", () => Object.assign(button, { ariaBusy: null, textContent: label }), { once: true });
 }
 
+/** @param {Element | null} element */
+function valueOf(element) {
+  const field = /** @type {HTMLInputElement} */ (element);
+  if (field.type === "checkbox") return field.checked ? "true" : "";
+  return field.value.trim();
+}
+
+/** Hides the fields that do not fit the chosen action. One with a value stays, because it is sent. */
+function showFittingFields() {
+  for (const holder of document.querySelectorAll("[data-when]")) {
+    /** @type {[string, string][]} */
+    const conditions = JSON.parse(holder.getAttribute("data-when") ?? "");
+    const fits = conditions.some(([name, value]) => valueOf(document.getElementsByName(name)[0]) === value);
+    const isInUse = valueOf(holder.querySelector("[name]")) || holder.contains(document.activeElement);
+    holder.toggleAttribute("hidden", !fits && !isInUse);
+  }
+}
+
 export function startForms() {
   const form = document.getElementById("command-form");
   form?.addEventListener("input", markPlanStale);
-  form?.addEventListener("submit", (event) => event.submitter && showWait(event.submitter));
+  form?.addEventListener("input", showFittingFields);
+  // After Back, the browser restores the values later than this script runs.
+  window.addEventListener("pageshow", showFittingFields);
+  showFittingFields();
+  startSelectors();
+  form?.addEventListener("submit", (event) => event.submitter?.dataset.busy && showWait(event.submitter));
   // A plan is the answer to a POST, so Back would show the browser's error instead of the form.
   if (form) history.replaceState(null, "");
   for (const input of form?.querySelectorAll("input") ?? []) {

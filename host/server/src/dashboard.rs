@@ -3,18 +3,25 @@
 //! Pages read the server's state directly. Forms change nothing themselves: `actions` turns each
 //! into a request of the API, so that roles, limits and the audit log are the same for both.
 mod actions;
+mod alarm_banner;
+mod argument_fields;
 mod assets;
+mod choices;
 mod cluster_status;
 mod command_form;
 mod feeds;
 mod fields;
 mod followed_jobs;
+mod form_links;
 mod layout;
 mod login;
+mod login_confirmation;
 mod page;
 mod pages;
 mod patch;
 mod routes;
+mod selectors;
+mod sign_on;
 mod submission;
 mod widgets;
 
@@ -133,7 +140,12 @@ impl Dashboard {
         let query = Fields::parse(head.uri.query().unwrap_or_default().as_bytes());
         match (route, user) {
             (Route::Asset(version, name), _) => assets::reply(&version, &name),
-            (Route::LoginPage, _) => Ok(self.logins.page(query.text("next"), None, peer)),
+            (Route::LoginPage, _) => {
+                Ok(self.logins.page(query.text("next"), None, &head.headers, peer))
+            }
+            (Route::SignOn(step), _) => {
+                self.logins.sign_on(step, (&head.headers, &query), peer).await
+            }
             (Route::LogIn, _) => {
                 let form = Fields::parse(&BodyReader::read_all(body).await?);
                 Ok(self.logins.log_in(&head.headers, &form, peer).await)
@@ -152,6 +164,9 @@ impl Dashboard {
         (head, query, body): (&Parts, Fields, Incoming),
         peer: &Peer,
     ) -> Result<Reply, Problem> {
+        if !matches!(route, UserRoute::Action(routes::ActionRoute::LogOut)) {
+            self.state.fleet().check_trusts(&user.token)?;
+        }
         let identity = (&user.token, user.viewer().form_token.to_owned());
         let context = PageContext::new(&self.state, &self.jobs, identity, query);
         let mut submission =
@@ -162,16 +177,23 @@ impl Dashboard {
                 if Accepts::of(head) == Accepts::Events {
                     return self.feeds.follow(page, submission.context, user.clone());
                 }
-                return Ok(document(
-                    &pages::render(&page, &submission.context).await?,
-                    Some(user.viewer()),
-                ));
+                let page = pages::render(&page, &submission.context).await?;
+                let page = alarm_banner::with_alarms(page, &submission.context);
+                return Ok(document(&page, Some(user.viewer())));
             }
             UserRoute::Output(task) => return actions::download_output(&submission, &task).await,
+            UserRoute::Suggestions => {
+                self.api.limit_rate(Ok(user.token.clone()), peer)?;
+                return selectors::reply(&submission.context).await;
+            }
             UserRoute::Upload(digest) => {
                 let sent = head.headers.get("form-token").and_then(|value| value.to_str().ok());
                 self.check_form_token(&submission, sent.unwrap_or_default()).await?;
                 return submission.upload(&digest, body).await;
+            }
+            UserRoute::LoginCode => {
+                let page = login_confirmation::form(&submission.context, "", None);
+                return Ok(document(&page, Some(user.viewer())));
             }
             UserRoute::Action(action) => action,
         };

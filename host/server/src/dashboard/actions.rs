@@ -3,7 +3,7 @@ use super::{
     command_form::{self, PlannedRequest},
     fields::{path, query_string},
     page::Page,
-    pages::{plan, run as run_page, tokens},
+    pages::{lifecycle, plan, run as run_page, schedule_edit, tokens},
     routes::ActionRoute,
     submission::{Submission, api_request},
 };
@@ -11,9 +11,9 @@ use crate::{http::reply::Reply, problem::Problem};
 use hyper::header;
 use quorate_fleet::{ContinueOptions, Refusal, ScheduleSpec};
 use quorate_rest::{
-    Choice, Decision, Delivery, Finding, Instruction, NewSuspension, NewTask, Object, Reset, Tasks,
+    Choice, Decision, Delivery, Finding, Instruction, JobSettings, NewSuspension, NewTask, Object,
+    Reset, Tasks,
 };
-use quorate_spec::is_production;
 
 pub(super) enum Outcome {
     /// The change is made. Without a `location`, the browser stays on its page.
@@ -44,11 +44,20 @@ fn unknown_verb() -> Problem {
 pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outcome, Problem> {
     match action {
         ActionRoute::LogOut => Ok(Outcome::LogOut),
+        ActionRoute::ConfirmLogin => {
+            Ok(Outcome::Page(super::login_confirmation::confirm(it).await))
+        }
         ActionRoute::Job(task, verb) => control_task(it, &task, &verb).await,
         ActionRoute::Finding(id, verb) => decide_finding(it, &id, &verb).await,
         ActionRoute::ResetBreaker => reset_healing(it, None).await,
         ActionRoute::Cluster(name, verb) if verb == "reset-rules" => {
             reset_healing(it, Some(&name)).await
+        }
+        ActionRoute::Cluster(name, verb) if verb == "refresh" => read_again(it, &name),
+        ActionRoute::PlanCluster => lifecycle::show_plan(it).await.map(Outcome::Page),
+        ActionRoute::CreateCluster(name) => Ok(go_to_task(&lifecycle::create(it, &name).await?)),
+        ActionRoute::Cluster(name, verb) if verb == "delete" => {
+            Ok(go_to_task(&lifecycle::delete(it, &name).await?))
         }
         ActionRoute::Cluster(cluster, verb) => change_suspension(it, &cluster, &verb).await,
         ActionRoute::Schedule(name, verb) => control_schedule(it, &name, &verb).await,
@@ -56,6 +65,10 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
         ActionRoute::Start => start(it).await,
         ActionRoute::SaveSchedule => save_schedule(it).await,
         ActionRoute::CreateToken => create_token(it).await.map(Outcome::Page),
+        ActionRoute::PauseWork(name) => {
+            it.call(api_request("POST", &["tokens", &name, "pause"], ""), &Object {}).await?;
+            Ok(go_to(&["tokens"]))
+        }
         ActionRoute::RevokeToken(name) => {
             it.call(api_request("DELETE", &["tokens", &name], ""), &Object {}).await?;
             Ok(go_to(&["tokens"]))
@@ -89,6 +102,11 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
             it.call(post(verb, "?fail_fast=true"), &options).await?;
             return Ok(done("The job is queued to continue."));
         }
+        "set" => {
+            let arguments = query.all("argument").map(String::from).collect();
+            let settings = JobSettings { arguments, ..JobSettings::default() };
+            (Instruction::Set(settings), "The job uses the new value from its next step.")
+        }
         "retry" => (Instruction::Retry { node }, "The node will be retried."),
         "skip" => (Instruction::Skip { node }, "The node is skipped."),
         "pause" => (Instruction::Pause {}, "The job is paused. Running nodes finish."),
@@ -104,6 +122,16 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
         "dequeued" => "The job has left the queue.",
         _ => text,
     }))
+}
+
+/// Changes nothing, so a viewer may do it too.
+fn read_again(it: &Submission<'_>, cluster: &str) -> Result<Outcome, Problem> {
+    let (state, token) = (&it.context.state, &it.user.token);
+    it.api.limit_rate(Ok(token.clone()), it.peer)?;
+    let pool = state.fleet().cluster_for(token, cluster)?.pool();
+    state.check_leads(&pool)?;
+    state.live.expire_readings(cluster);
+    Ok(done("The server reads it again."))
 }
 
 async fn decide_finding(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
@@ -168,6 +196,10 @@ async fn control_schedule(it: &Submission<'_>, name: &str, verb: &str) -> Result
             it.call(change("PUT"), &spec).await?;
             Ok(done(format!("Schedule {name} is {verb}d.")))
         }
+        "edit" => {
+            let spec = schedule_edit::read_form(&it.context, &schedule, &it.form).await?;
+            it.call(change("PUT"), &spec).await.map(|_| go_to(&["schedules", name]))
+        }
         "remove" => it.call(change("DELETE"), &Object {}).await.map(|_| go_to(&["schedules"])),
         _ => Err(unknown_verb()),
     }
@@ -193,14 +225,7 @@ fn planned_request(it: &Submission<'_>) -> Result<PlannedRequest, Problem> {
     let mut planned = PlannedRequest::decode(it.form.text("planned"))?;
     let fleet = it.context.state.fleet();
     let cluster = fleet.cluster_for(&it.user.token, &planned.cluster)?;
-    let (typed, is_production) = (it.form.trimmed("confirm"), is_production(&cluster.spec.labels));
-    if typed == Some(&cluster.name) {
-        planned.request.confirm.push(cluster.name.clone());
-    } else if is_production || typed.is_some() && cluster.spec.is_protected() {
-        let kind = if is_production { "production" } else { "protected" };
-        let why = format!("{} is a {kind} cluster", cluster.name);
-        return Err(Refusal::invalid("confirmation", why).with_hint("type its name").into());
-    }
+    planned.request.confirm.extend(command_form::read_consent(cluster, &it.form)?);
     Ok(planned)
 }
 

@@ -9,7 +9,7 @@ macro_rules! files {
     };
 }
 
-const FILES: [(&str, &str); 12] = files![
+const FILES: [(&str, &str); 13] = files![
     "actions.js",
     "base.css",
     "forms.js",
@@ -19,6 +19,7 @@ const FILES: [(&str, &str); 12] = files![
     "main.js",
     "morph.js",
     "nodes.css",
+    "selectors.js",
     "states.css",
     "theme.js",
     "widgets.css",

@@ -1,14 +1,18 @@
 //! The form of a command: its own fields come from its manifest, the others from a table. Renders
 //! the fields, and reads a request from them.
-use super::{fields::Fields, widgets::Input};
+use super::{
+    argument_fields::{field_name, flag_of, render_arguments},
+    fields::Fields,
+    page::with_visible_controls,
+    selectors::{Selector, with_selector},
+    widgets::Input,
+};
 use crate::problem::Problem;
 use data_encoding::BASE64URL_NOPAD;
 use maud::{Markup, html};
-use quorate_contract::{Argument, ArgumentKind, Manifest};
-use quorate_fleet::{
-    ArgumentInput, Cluster, Refusal, TaskError, TaskRequest, Token, needs_shell, takes_file,
-};
-use quorate_spec::CommandRoles;
+use quorate_contract::{ArgumentKind, Impact, Manifest};
+use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskError, TaskRequest, Token};
+use quorate_spec::is_production;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -100,14 +104,6 @@ impl PlannedRequest {
     }
 }
 
-fn field_name(argument: &Argument) -> String {
-    format!("arg:{}", argument.name)
-}
-
-fn argument_label(argument: &Argument) -> String {
-    if argument.trailing { argument.name.clone() } else { format!("--{}", argument.shown_name()) }
-}
-
 /// Returns the flag of an option, without dashes.
 fn option_flag(key: &str) -> String {
     let released = key.replace('_', "-");
@@ -126,7 +122,7 @@ pub(super) fn links_to_fields(command: &Manifest, error: &TaskError) -> Markup {
     let text = format!("{}: {}", error.at, error.text).replace('_', "-");
     let flags = Vec::from_iter(text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
     let subjects = Vec::from_iter(text.split(": ").take(2));
-    let arguments = command.arguments.iter().map(|it| (field_name(it), argument_label(it)));
+    let arguments = command.arguments.iter().map(|it| (field_name(it), flag_of(it)));
     let options = OPTION_GROUPS.iter().flat_map(|(_, options)| *options);
     let options = options.filter(|option| !has_own_choice(command, option.0));
     let fields = arguments.chain(options.map(|it| (it.0.to_owned(), it.2.to_owned())));
@@ -186,17 +182,15 @@ pub(super) fn read_request(command: &Manifest, form: &Fields) -> Result<TaskRequ
     Ok(request)
 }
 
-/// Fills a form with an earlier request.
-///
-/// # Errors
-/// The form cannot express the request, and would silently run another.
-pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fields, Problem> {
+/// Returns the values that the fields show for a request. Some settings have no field.
+pub(super) fn shown_values(command: &Manifest, request: &TaskRequest) -> Fields {
     let text = |value: &Value| match value {
         Value::String(text) => text.clone(),
         Value::Array(all) => Vec::from_iter(all.iter().filter_map(Value::as_str)).join("\n"),
         Value::Null => String::new(),
         other => other.to_string(),
     };
+    let text = |value: &Value| with_visible_controls(&text(value));
     let (json, mut form) = (json!(request), Fields::default());
     for (key, control, ..) in OPTION_GROUPS.iter().flat_map(|(_, options)| *options) {
         let separator = if matches!(control, Control::Words) { " " } else { "\n" };
@@ -205,11 +199,61 @@ pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fie
     for argument in &command.arguments {
         let value =
             if argument.trailing { &json["words"] } else { &json["arguments"][&argument.name] };
-        let is_line = argument.repeated || argument.trailing || !text(value).contains('\n');
-        if *value != false && is_line {
+        if *value != false {
             form.add(field_name(argument), text(value));
         }
     }
+    form
+}
+
+/// Applies the fields that the user has changed to a request. All else stays exactly as it is.
+pub(super) fn edit_request(
+    command: &Manifest,
+    old: &TaskRequest,
+    form: &Fields,
+) -> Result<TaskRequest, Problem> {
+    let before = read_request(command, &shown_values(command, old))?;
+    let after = read_request(command, form)?;
+    let (mut options, shown, sent) = (json!(old), json!(before), json!(after));
+    let keys = OPTION_GROUPS.iter().flat_map(|(_, options)| *options).map(|option| option.0);
+    for key in keys.chain(["words"]).filter(|key| shown[*key] != sent[*key]) {
+        options[key] = sent[key].clone();
+    }
+    if let Some(members) = options.as_object_mut() {
+        members.retain(|_, value| !value.is_null());
+    }
+    let mut request: TaskRequest =
+        serde_json::from_value(options).map_err(|why| Refusal::invalid("form", why))?;
+    for name in command.arguments.iter().map(|argument| &argument.name) {
+        match after.arguments.get(name) {
+            same if same == before.arguments.get(name) => continue,
+            Some(input) => request.arguments.insert(name.clone(), input.clone()),
+            None => request.arguments.remove(name),
+        };
+    }
+    Ok(request)
+}
+
+/// Returns the cluster's name if the user has typed it as consent. A production cluster needs it.
+pub(super) fn read_consent(cluster: &Cluster, form: &Fields) -> Result<Option<String>, Refusal> {
+    let (typed, is_production) = (form.trimmed("confirm"), is_production(&cluster.spec.labels));
+    if typed == Some(&cluster.name) {
+        return Ok(Some(cluster.name.clone()));
+    }
+    if is_production || typed.is_some() && cluster.spec.is_protected() {
+        let kind = if is_production { "production" } else { "protected" };
+        let why = format!("{} is a {kind} cluster", cluster.name);
+        return Err(Refusal::invalid("confirmation", why).with_hint("type its name"));
+    }
+    Ok(None)
+}
+
+/// Fills a form with an earlier request.
+///
+/// # Errors
+/// The form cannot express the request, and would silently run another.
+pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fields, Problem> {
+    let form = shown_values(command, request);
     if read_request(command, &form)?.command_line() == request.command_line() {
         return Ok(form);
     }
@@ -218,86 +262,31 @@ pub(super) fn fill_form(command: &Manifest, request: &TaskRequest) -> Result<Fie
     Err(Refusal::invalid("form", "it cannot hold all options of that job").with_hint(hint).into())
 }
 
-/// Returns the value that applies to an empty field: the cluster's, or else the manifest's.
-fn default_of(
-    cluster: &Cluster,
-    command: &Manifest,
-    roles: &CommandRoles,
-    argument: &Argument,
-) -> String {
-    let saved = cluster.spec.saved_argument(&command.name, roles, &argument.name);
-    saved.map(|value| value.texts().join(" ")).or(argument.default.clone()).unwrap_or_default()
-}
-
-fn argument_field(
-    roles: &CommandRoles,
-    argument: &Argument,
-    default: &str,
-    rights: &Token,
-    form: &Fields,
-) -> Markup {
-    let (name, is_list) = (field_name(argument), argument.repeated || argument.trailing);
-    let is_restricted = !argument.secret
-        && rights.check_shell(&argument.name).is_err()
-        && ["1", "yes"].iter().all(|value| needs_shell(roles, argument, value));
-    let lacks_shell =
-        is_restricted && (takes_file(argument) || argument.program || argument.trailing);
-    let others = argument.conflicts.iter().filter(|other| !roles.spellings.is_hidden(other));
-    let others = Vec::from_iter(others.map(|other| roles.spellings.own_flag(other)));
-    let conflicts = format!("Not together with --{}", others.join(", --"));
-    let listed = format!("Any of {}", argument.choices.join(", "));
-    let notes = [
-        (true, argument.help.trim_end_matches('.')),
-        (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
-        (is_list && !argument.choices.is_empty(), &listed),
-        (is_list, "One per line"),
-        (!others.is_empty() && !quorate_spec::excludes_tables(argument), &conflicts),
-        (argument.secret, "`file:NAME` of a secret on the server, never the secret itself"),
-        (lacks_shell, "It needs a token with --allow-shell"),
-        (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),
-    ];
-    let notes = Vec::from_iter(notes.iter().filter(|it| it.0 && !it.1.is_empty()).map(|it| it.1));
-    let may_be_password = argument.secret && !form.text(&name).starts_with("file:");
-    let input = Input {
-        name: &name,
-        label: &argument_label(argument),
-        help: &notes.join(". "),
-        value: if may_be_password { "" } else { form.text(&name) },
-        placeholder: if argument.secret { "file:NAME" } else { default },
-        is_required: argument.required && default.is_empty(),
-        is_disabled: lacks_shell,
-        form: None,
-    };
-    let unset = if default.is_empty() { "not set".into() } else { format!("default: {default}") };
-    let choices = argument.choices.iter().map(|choice| (choice.as_str(), choice.as_str()));
-    let options = Vec::from_iter([("", unset.as_str())].into_iter().chain(choices));
-    html! {
-        @if argument.kind == ArgumentKind::Flag { (input.checkbox()) }
-        @else if is_list { (input.lines()) }
-        @else if !argument.choices.is_empty() { (input.select(&options)) }
-        @else { (input.text()) }
-        @if takes_file(argument) && !input.is_disabled {
-            input.upload type="file" data-field=(input.id()) hidden
-                aria-label={ "Upload a file for " (input.label) };
-        }
-    }
-}
-
 fn option_field(
     (key, control, label, help): &RequestOption,
-    cluster: &Cluster,
+    (cluster, command): (&Cluster, &Manifest),
     form: &Fields,
 ) -> Markup {
     let saved = cluster.spec.settings.get(&key.replace('_', "-"));
     let placeholder = &saved.map(|value| value.texts().join(", ")).unwrap_or_default();
-    let input =
-        Input { name: key, label, help, value: form.text(key), placeholder, ..Input::default() };
-    match control {
+    let flag = format!("--{}", option_flag(key));
+    let flag = &quorate_spec::FlagSpellings::of(command).shared_flag(&flag);
+    let value = form.text(key);
+    let input = Input { name: key, label, flag, help, value, placeholder, ..Input::default() };
+    let field = match control {
         Control::Switch => input.checkbox(),
         Control::Number | Control::Text | Control::Words => input.text(),
         Control::Lines => input.lines(),
         Control::Choice(options) => input.select(options),
-    }
+    };
+    let selector = match *key {
+        "host" | "except" => Some(Selector::Nodes),
+        "dc_filter" => Some(Selector::DataCenters),
+        "rack" => Some(Selector::Racks),
+        "accept_outage" => Some(Selector::Keyspaces),
+        _ => None,
+    };
+    with_selector(selector, &cluster.name, true, field)
 }
 
 /// Renders all fields of a command, with the values of `form`.
@@ -306,27 +295,16 @@ pub(super) fn render_fields(
     rights: &Token,
     form: &Fields,
 ) -> Markup {
-    let roles = &CommandRoles::of(command);
+    let stops_chosen_nodes = command.impact == Impact::Down && !has_own_choice(command, "host");
+    let is_wanted = |key: &str| form.is_set(key) || key == "host" && stops_chosen_nodes;
     html! {
-        .arguments {
-            @for argument in &command.arguments {
-                @let default = default_of(cluster, command, roles, argument);
-                // An earlier job or the cluster may have a value for a hidden field.
-                @let is_saved = default != argument.default.as_deref().unwrap_or_default();
-                @if !argument.hidden || is_saved || form.is_set(&field_name(argument)) {
-                    (argument_field(roles, argument, &default, rights, form))
-                }
-            }
-            @if command.arguments.is_empty() {
-                p.muted { "This command has no arguments of its own." }
-            }
-        }
+        (render_arguments((cluster, command), rights, form))
         @for (title, options) in OPTION_GROUPS {
-            details open[options.iter().any(|option| form.is_set(option.0))] {
+            details open[options.iter().any(|option| is_wanted(option.0))] {
                 summary { (title) }
                 @for option in options {
                     @if !has_own_choice(command, option.0) || form.is_set(option.0) {
-                        (option_field(option, cluster, form))
+                        (option_field(option, (cluster, command), form))
                     }
                 }
             }
@@ -392,6 +370,28 @@ mod tests {
     }
 
     #[test]
+    fn edit_changes_only_the_changed_fields() {
+        let mut json = json!({
+            "command": "tidy",
+            "arguments": { "fast": false, "table": "a", "note": " x\r\ny\n", "retired": "1" },
+            "words": ["echo", "", "a\nb"],
+            "rf": ["shop=3"],
+            "allow_long_down": true,
+            "force": true,
+        });
+        let old: TaskRequest = serde_json::from_value(json.clone()).unwrap();
+        let shown = shown_values(&manifest(), &old);
+        assert_eq!(edit_request(&manifest(), &old, &shown).unwrap(), old);
+
+        let sent = shown.link_with(&[("arg:table", ""), ("force", ""), ("stable", "1m")]);
+        let edited = edit_request(&manifest(), &old, &Fields::parse(&sent.as_bytes()[1..]));
+        json["arguments"].as_object_mut().unwrap().remove("table");
+        json["force"] = json!(false);
+        json["stable"] = json!("1m");
+        assert_eq!(edited.unwrap(), serde_json::from_value::<TaskRequest>(json).unwrap());
+    }
+
+    #[test]
     fn every_option_is_a_key_of_a_request() {
         for (key, control, ..) in OPTION_GROUPS.iter().flat_map(|(_, options)| *options) {
             let value = if let Control::Choice(values) = control { values[1].0 } else { "1" };
@@ -405,23 +405,6 @@ mod tests {
         let error = quorate_engine::EngineError::usage("too long").for_argument("note");
         let links = links_to_fields(&manifest(), &Problem::from(error).error).into_string();
         assert!(links.contains("--note") && !links.contains("--table"), "{links}");
-    }
-
-    #[test]
-    fn choices_are_a_list_that_any_operator_may_use() {
-        let argument = json!({"name": "depth", "kind": "text", "help": "", "choices": ["a", "b"]});
-        let argument = serde_json::from_value(argument).unwrap();
-        let token = json!({
-            "name": "ann", "digest": "", "role": "operator", "created_at": 0, "labels": {},
-            "commands": [], "allow_shell": false,
-        });
-        let (token, form) = (serde_json::from_value(token).unwrap(), Fields::parse(b"arg:depth=b"));
-        let page = argument_field(&CommandRoles::default(), &argument, "a", &token, &form).0;
-        assert!(
-            page.contains(r#"<option value="b" selected>"#) && page.contains("default: a"),
-            "{page}"
-        );
-        assert!(!page.contains("allow-shell"), "{page}");
     }
 
     #[test]

@@ -7,12 +7,18 @@ use percent_encoding::percent_decode_str;
 pub(super) enum PageRoute {
     Fleet,
     Cluster(String),
+    Node(String, String),
+    Backups(String),
+    Repairs(String),
     Jobs,
     Job(String),
+    NewCluster,
+    DeleteCluster(String),
     Queues,
     Findings,
     Schedules,
     Schedule(String),
+    EditSchedule(String),
     Run,
     Audit,
     Tokens,
@@ -21,16 +27,21 @@ pub(super) enum PageRoute {
 /// The target of a form. A second text is the verb.
 pub(super) enum ActionRoute {
     LogOut,
+    ConfirmLogin,
     Job(String, String),
     Cluster(String, String),
     Schedule(String, String),
     Finding(String, String),
     ResetBreaker,
+    PlanCluster,
+    /// The text is a template's name.
+    CreateCluster(String),
     Plan,
     Start,
     SaveSchedule,
     CreateToken,
     RevokeToken(String),
+    PauseWork(String),
 }
 
 /// A route that needs a login.
@@ -40,7 +51,20 @@ pub(super) enum UserRoute {
     Output(String),
     /// A file with this digest.
     Upload(String),
+    /// The values of a selector.
+    Suggestions,
     Action(ActionRoute),
+    /// The form for the code of `quorate login`.
+    LoginCode,
+}
+
+/// A step of single sign-on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SignOnRoute {
+    Begin,
+    /// Even a browser that is logged in asks the provider, so that the terminal gets the full time.
+    BeginForCommandLine,
+    Callback,
 }
 
 pub(super) enum Route {
@@ -48,6 +72,7 @@ pub(super) enum Route {
     Asset(String, String),
     LoginPage,
     LogIn,
+    SignOn(SignOnRoute),
     User(UserRoute),
 }
 
@@ -64,8 +89,22 @@ impl Route {
         Some(match (method.as_str(), &parts[..]) {
             ("GET", ["assets", version, file]) => Self::Asset(name(version), name(file)),
             ("GET", ["login"]) => Self::LoginPage,
+            ("GET", ["login", "sso"]) => Self::SignOn(SignOnRoute::Begin),
+            ("GET", ["login", "cli"]) => Self::SignOn(SignOnRoute::BeginForCommandLine),
+            ("GET", ["login", "callback"]) => Self::SignOn(SignOnRoute::Callback),
+            ("GET", ["login", "confirm"]) => Self::User(UserRoute::LoginCode),
+            ("POST", ["login", "confirm"]) => action(ActionRoute::ConfirmLogin),
             ("GET", [""]) => page(PageRoute::Fleet),
             ("GET", ["clusters", cluster]) => page(PageRoute::Cluster(name(cluster))),
+            ("GET", ["clusters", cluster, "nodes", node]) => {
+                page(PageRoute::Node(name(cluster), name(node)))
+            }
+            ("GET", ["clusters", cluster, "backups"]) => page(PageRoute::Backups(name(cluster))),
+            ("GET", ["clusters", cluster, "repairs"]) => page(PageRoute::Repairs(name(cluster))),
+            ("GET", ["clusters", cluster, "delete"]) => {
+                page(PageRoute::DeleteCluster(name(cluster)))
+            }
+            ("GET", ["new-cluster"]) => page(PageRoute::NewCluster),
             ("GET", ["jobs"]) => page(PageRoute::Jobs),
             ("GET", ["jobs", task]) => page(PageRoute::Job(name(task))),
             ("GET", ["jobs", task, "output"]) => Self::User(UserRoute::Output(name(task))),
@@ -73,6 +112,8 @@ impl Route {
             ("GET", ["findings"]) => page(PageRoute::Findings),
             ("GET", ["schedules"]) => page(PageRoute::Schedules),
             ("GET", ["schedules", schedule]) => page(PageRoute::Schedule(name(schedule))),
+            ("GET", ["schedules", it, "edit"]) => page(PageRoute::EditSchedule(name(it))),
+            ("GET", ["suggestions"]) => Self::User(UserRoute::Suggestions),
             ("GET", ["run"]) => page(PageRoute::Run),
             ("GET", ["audit"]) => page(PageRoute::Audit),
             ("GET", ["tokens"]) => page(PageRoute::Tokens),
@@ -87,9 +128,12 @@ impl Route {
             ("POST", ["schedules", it, verb]) => {
                 action(ActionRoute::Schedule(name(it), name(verb)))
             }
+            ("POST", ["new-cluster"]) => action(ActionRoute::PlanCluster),
+            ("POST", ["templates", template]) => action(ActionRoute::CreateCluster(name(template))),
             ("POST", ["run"]) => action(ActionRoute::Plan),
             ("POST", ["jobs"]) => action(ActionRoute::Start),
             ("POST", ["tokens"]) => action(ActionRoute::CreateToken),
+            ("POST", ["tokens", token, "pause"]) => action(ActionRoute::PauseWork(name(token))),
             ("POST", ["tokens", token, "revoke"]) => action(ActionRoute::RevokeToken(name(token))),
             _ => return None,
         })

@@ -250,6 +250,8 @@ pub(super) fn dialog(id: &str, (label, class): (&str, &str), content: Markup) ->
 pub(super) struct Input<'a> {
     pub(super) name: &'a str,
     pub(super) label: &'a str,
+    /// The flag that means the same on the command line.
+    pub(super) flag: &'a str,
     pub(super) help: &'a str,
     pub(super) value: &'a str,
     pub(super) placeholder: &'a str,
@@ -269,12 +271,19 @@ impl Input<'_> {
         self.id() + "-help"
     }
 
+    fn caption(&self) -> Markup {
+        html! {
+            label for=(self.id()) {
+                (self.label) @if self.is_required { small { " required" } }
+                @if !self.flag.is_empty() { " " small.flag { (self.flag) } }
+            }
+        }
+    }
+
     fn field(&self, control: Markup) -> Markup {
         html! {
             .field {
-                label for=(self.id()) {
-                    (self.label) @if self.is_required { small { " required" } }
-                }
+                (self.caption())
                 (control)
                 p.help id=(self.help_id()) { (sentence(self.help)) }
             }
@@ -319,7 +328,7 @@ impl Input<'_> {
                 input id=(self.id()) type="checkbox" name=(self.name)
                     checked[!self.value.is_empty()]
                     disabled[self.is_disabled] form=[self.form] aria-describedby=(self.help_id());
-                label for=(self.id()) { (self.label) }
+                (self.caption())
                 p.help id=(self.help_id()) { (sentence(self.help)) }
             }
         }

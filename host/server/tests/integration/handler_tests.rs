@@ -2,15 +2,26 @@
 //!
 //! The servers use PostgreSQL if `QUORATE_TEST_POSTGRES` names one, and otherwise SQLite.
 mod access;
+mod alarms;
+mod audit;
 mod bad_requests;
 mod client;
+mod clock;
+mod cluster_pages;
+mod command_forms;
 mod conventions;
 mod forms;
+mod identity_provider;
 mod jobs;
 mod limits;
 mod local_files;
 mod logins;
 mod pages;
 mod permissions;
+mod proxies;
 mod scopes;
+mod server_backup;
+mod sign_on;
+mod templates;
+mod test_clock;
 mod test_server;

@@ -33,7 +33,15 @@ async fn commands(context: &PageContext) -> Result<Vec<Manifest>, Problem> {
 pub(in crate::dashboard) async fn selection(
     context: &PageContext,
 ) -> Result<(Cluster, Manifest), Problem> {
-    let (cluster, name) = (context.query.text("cluster"), context.query.text("command"));
+    runnable_command(context, context.query.text("cluster"), context.query.text("command")).await
+}
+
+/// Returns a cluster and a command, if the user may run it there.
+pub(super) async fn runnable_command(
+    context: &PageContext,
+    cluster: &str,
+    name: &str,
+) -> Result<(Cluster, Manifest), Problem> {
     let command = commands(context).await?.into_iter().find(|command| command.name == name);
     if !context.may_run(name) {
         let (text, hint) =
@@ -53,9 +61,11 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
     let query = &context.query;
     if query.is_set("cluster") && query.is_set("command") {
         let (cluster, command) = selection(context).await?;
+        // Only the leader can make a plan, and has the values of the selectors.
+        context.state.prefer_leader(&cluster.pool())?;
         let form = match query.trimmed("like") {
             Some(id) => fill_form(&command, &context.task(id).await?.request),
-            None => Ok(Fields::default()),
+            None => Ok(query.clone()),
         };
         let problem = form.as_ref().err().cloned().map(Err);
         return Ok(form_page(context, (&cluster, &command), &form.unwrap_or_default(), problem));

@@ -124,6 +124,7 @@ fn actions(schedule: &Schedule) -> Markup {
         (action("run", "Run now", "run").confirmed(question))
         @if spec.paused { (action("next", "Resume", "resume").primary()) }
         @else { (action("next", "Pause", "pause")) }
+        a.button #edit href=(path(&["schedules", name, "edit"])) { "Edit" }
         (action("remove", "Remove", "remove").confirmed("Its past and queued jobs stay."))
     }
 }
@@ -131,6 +132,7 @@ fn actions(schedule: &Schedule) -> Markup {
 pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page, Problem> {
     let (state, now) = (&context.state, context.state.now());
     let schedule = { state.fleet().schedule_for(&context.rights, name).cloned() }?;
+    let context = &context.on(&schedule.spec.cluster);
     let spec = &schedule.spec;
     // An earlier schedule of this name may have had another cluster.
     let clusters = Some(vec![spec.cluster.clone()]);

@@ -17,13 +17,19 @@ fn form_paths(server: &TestServer) -> Vec<String> {
     let verbs = ["approve", "front", "cancel", "stop", "pause", "resume", "continue"];
     let mut paths = Vec::from(verbs.map(|verb| format!("/jobs/{task}/{verb}")));
     paths.extend(
-        ["run", "pause", "resume", "remove"].map(|verb| format!("/schedules/yearly/{verb}")),
+        ["run", "pause", "resume", "edit", "remove"]
+            .map(|verb| format!("/schedules/yearly/{verb}")),
     );
     paths.extend(
         ["suspend", "end-suspension", "reset-rules"].map(|verb| format!("/clusters/idle/{verb}")),
     );
-    let others =
-        ["/tokens", "/tokens/asker/revoke", "/findings/reset", "/run?cluster=idle&command=restart"];
+    let others = [
+        "/tokens",
+        "/tokens/asker/revoke",
+        "/tokens/asker/pause",
+        "/findings/reset",
+        "/run?cluster=idle&command=restart",
+    ];
     paths.extend(others.map(String::from));
     paths
 }
