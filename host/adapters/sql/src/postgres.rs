@@ -14,7 +14,10 @@ use crate::{
     statement::{Rows, Statement},
 };
 use connector::{Client, Connector};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    path::Path,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
 use tokio::{
     runtime::Handle,
     sync::{OwnedSemaphorePermit, Semaphore},
@@ -81,6 +84,16 @@ impl Postgres {
         &self.0.connector.name
     }
 
+    /// Returns the file of `sslrootcert`.
+    pub fn root_certificates(&self) -> Option<&Path> {
+        self.0.connector.tls.as_ref()?.root_certificates.as_deref()
+    }
+
+    /// Returns the file of `sslcert`.
+    pub fn client_certificate(&self) -> Option<&Path> {
+        Some(&self.0.connector.tls.as_ref()?.identity.as_ref()?.0)
+    }
+
     /// Runs a future to its end, from a thread that may block.
     pub fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
         self.0.connector.handle.block_on(future)
@@ -98,7 +111,7 @@ impl Postgres {
     pub async fn connect(&self) -> Result<PostgresConnection, SqlError> {
         let slot = self.0.slots.clone().acquire_owned().await;
         let _slot = slot.map_err(|error| SqlError::permanent(self.name(), error))?;
-        let idle = std::iter::from_fn(|| self.0.idle().pop()).find(|it| !it.inner.is_closed());
+        let idle = std::iter::from_fn(|| self.0.idle().pop()).find(Client::is_usable);
         let client = match idle {
             Some(client) => client,
             None => self.0.connector.connect().await?,

@@ -1,10 +1,14 @@
 //! Opens connections to PostgreSQL, and runs them on a thread of their own.
-use super::{pipeline::convert_error, tls, url::DatabaseUrl};
+use super::{
+    pipeline::convert_error,
+    tls,
+    url::{DatabaseUrl, TlsOptions},
+};
 use crate::error::{SqlError, SqlErrorKind};
 use quorate_ports::Secret;
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{
     runtime::{self, Handle, Runtime},
@@ -17,6 +21,10 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 /// The time limit of a login, for each host of the URL.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The age from which a connection is not used again. A login that no longer works then shows soon
+/// after its cause, and not at the database's next restart.
+const MAX_AGE: Duration = Duration::from_secs(1_800);
+
 /// Reads the password. It is called again after the database has refused one, and may block.
 pub type PasswordSource = Arc<dyn Fn() -> Result<Secret, String> + Send + Sync>;
 
@@ -24,6 +32,13 @@ pub type PasswordSource = Arc<dyn Fn() -> Result<Secret, String> + Send + Sync>;
 pub(super) struct Client {
     pub(super) inner: tokio_postgres::Client,
     driver: AbortHandle,
+    opened_at: Instant,
+}
+
+impl Client {
+    pub(super) fn is_usable(&self) -> bool {
+        !self.inner.is_closed() && self.opened_at.elapsed() < MAX_AGE
+    }
 }
 
 impl Drop for Client {
@@ -53,7 +68,7 @@ pub(super) struct Connector {
     pub(super) handle: Handle,
     /// The settings for each host. The one that last accepted a login is first.
     hosts: Arc<Mutex<Vec<Config>>>,
-    tls: MakeRustlsConnect,
+    pub(super) tls: Option<TlsOptions>,
     password: Option<PasswordSource>,
     runtime: Option<Runtime>,
 }
@@ -65,7 +80,8 @@ impl Connector {
     ) -> Result<Self, SqlError> {
         let name = url.to_string();
         let failed = |why: String| SqlError::permanent(&name, why);
-        let tls = MakeRustlsConnect::new(tls::client_config(&url.tls).map_err(failed)?);
+        let tls = url.tls.clone();
+        tls::client_config(&tls).map_err(failed)?;
         let mut hosts = url.for_each_host();
         if let Some(read) = &password {
             set_password(&mut hosts, &read().map_err(failed)?);
@@ -85,7 +101,11 @@ impl Connector {
     /// Tries each host in turn. This goes on if the caller gives up, so that the next call begins
     /// with a host that works.
     async fn log_in(&self) -> Result<Result<Client, Vec<LoginError>>, SqlError> {
-        let (hosts, tls) = (self.hosts.clone(), self.tls.clone());
+        let (hosts, options) = (self.hosts.clone(), self.tls.clone());
+        // The files may have been renewed.
+        let config = self.handle.spawn_blocking(move || tls::client_config(&options)).await;
+        let config = config.map_err(|it| self.failed(it))?.map_err(|it| self.failed(it))?;
+        let tls = MakeRustlsConnect::new(config);
         let connect = async move {
             let (mut errors, mut order) = (Vec::new(), lock(&hosts).clone());
             for index in 0..order.len() {
@@ -98,6 +118,7 @@ impl Connector {
                         return Ok(Client {
                             inner,
                             driver: tokio::spawn(connection).abort_handle(),
+                            opened_at: Instant::now(),
                         });
                     }
                     failed => errors.push(failed.ok().and_then(Result::err)),
@@ -136,5 +157,29 @@ impl Drop for Connector {
     fn drop(&mut self) {
         // Dropping a runtime would block this thread, which may run other tasks.
         self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::postgres::Postgres;
+    use tokio::io::{AsyncWriteExt, duplex};
+    use tokio_postgres::NoTls;
+
+    #[tokio::test]
+    async fn pool_replaces_an_old_connection() {
+        // No socket can be there, so a new connection fails.
+        let url = "postgres:///q?host=/dev/null&user=q".parse().unwrap();
+        let (pool, (socket, mut database)) = (Postgres::new(url, None).unwrap(), duplex(1_024));
+        // AuthenticationOk and ReadyForQuery.
+        database.write_all(b"R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I").await.unwrap();
+        let (inner, connection) = Config::new().user("q").connect_raw(socket, NoTls).await.unwrap();
+        let driver = tokio::spawn(connection).abort_handle();
+        pool.0.idle().push(Client { inner, driver, opened_at: Instant::now() });
+        assert!(pool.connect().await.is_ok());
+
+        pool.0.idle()[0].opened_at -= MAX_AGE;
+        assert!(pool.connect().await.is_err_and(|error| error.message.contains("cannot connect")));
     }
 }
