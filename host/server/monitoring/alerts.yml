@@ -3,8 +3,9 @@
 groups:
   - name: quorate
     rules:
+      # Only servers on PostgreSQL report pools. While one of them answers, it tells of lost leaders.
       - alert: QuorateServerDown
-        expr: up{job="quorate"} == 0 or absent(up{job="quorate"})
+        expr: (up{job="quorate"} == 0 unless on (job) quorate_pool_has_leader) or absent(up{job="quorate"})
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -13,8 +14,29 @@ groups:
             No schedule runs, and no job continues. Check `systemctl status quorate` and the token of
             Prometheus.
 
+      - alert: QuorateOneServerDown
+        expr: up{job="quorate"} == 0 and on (job) quorate_pool_has_leader
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The quorate server {{ $labels.instance }} does not answer, but another does.
+          description: Run `quorate server list`.
+
+      # The severity comes from the metric. The kinds that are left out have rules of their own.
+      - alert: QuorateServerAlarm
+        expr: |-
+          max without (instance, pod) (
+            quorate_server_alarms{kind!~"journal|no-leader|shortage|join-token|task-waiting"}
+          ) > 0
+        for: 1m
+        annotations:
+          summary: A quorate server has the alarm {{ $labels.kind }}.
+          description: Run `quorate server alarms` to see the cause and the remedy.
+
       - alert: QuorateJournalStalled
-        expr: quorate_journal_stalled == 1
+        expr: |-
+          quorate_journal_stalled == 1
+          or max without (kind, severity) (quorate_server_alarms{kind="journal"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -101,7 +123,7 @@ groups:
           description: One of its nodes may be down. Run `quorate queue -c {{ $labels.cluster }}`.
 
       - alert: QuorateTaskWaitsLong
-        expr: quorate_task_oldest_wait_seconds{reason=~"approval|cluster-lock|retry|server-busy|no-leader"} > 4 * 3600
+        expr: quorate_task_oldest_wait_seconds{reason!~"window|suspended|canary"} > 4 * 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -126,14 +148,15 @@ groups:
           summary: The last run of {{ $labels.schedule }} on {{ $labels.cluster }} did not succeed.
           description: Run `quorate schedule show {{ $labels.schedule }}`.
 
-      # The counter appears with the first missed run, and has a gap while the server is down.
+      # The counter appears with the first missed run, has a gap while the server is down, and moves to
+      # another instance at a takeover.
       - alert: QuorateScheduleMissed
         expr: |-
-          quorate_schedule_slots_total{outcome="missed"}
-            > max_over_time(quorate_schedule_slots_total[7d] offset 1h)
+          max without (instance, pod) (quorate_schedule_slots_total{outcome="missed"})
+            > max without (instance, pod) (max_over_time(quorate_schedule_slots_total[7d] offset 1h))
           or
-          quorate_schedule_slots_total{outcome="missed"}
-            unless max_over_time(quorate_schedule_slots_total[7d] offset 1h)
+          max without (instance, pod) (quorate_schedule_slots_total{outcome="missed"})
+            unless max without (instance, pod) (max_over_time(quorate_schedule_slots_total[7d] offset 1h))
         for: 5m
         labels: {severity: warning}
         annotations:

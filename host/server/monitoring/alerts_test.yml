@@ -19,6 +19,58 @@ tests:
                 No schedule runs, and no job continues. Check `systemctl status quorate` and the token of
                 Prometheus.
 
+  - name: A takeover is neither an outage nor a missed run
+    interval: 1m
+    input_series:
+      - series: up{job="quorate",instance="a"}
+        values: 1x70 0x20
+      - series: up{job="quorate",instance="b"}
+        values: 1x90
+      - series: quorate_pool_has_leader{job="quorate",instance="b",pool="eu"}
+        values: 1x90
+      - series: quorate_schedule_slots_total{instance="a",schedule="weekly",outcome="missed"}
+        values: 1x70 stale
+      - series: quorate_schedule_slots_total{instance="b",schedule="weekly",outcome="missed"}
+        values: _x71 1x20
+    alert_rule_test:
+      - {eval_time: 80m, alertname: QuorateServerDown, exp_alerts: []}
+      - {eval_time: 80m, alertname: QuorateScheduleMissed, exp_alerts: []}
+      - eval_time: 80m
+        alertname: QuorateOneServerDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorate, instance: a}
+            exp_annotations:
+              summary: The quorate server a does not answer, but another does.
+              description: Run `quorate server list`.
+
+  - name: QuorateServerAlarm
+    interval: 1m
+    input_series:
+      - series: quorate_server_alarms{instance="a",kind="token",severity="warning"}
+        values: 0 1x5
+      - series: quorate_server_alarms{instance="b",kind="token",severity="warning"}
+        values: 0 1x5
+      - series: quorate_server_alarms{instance="a",kind="journal",severity="critical"}
+        values: 1x6
+      - series: quorate_journal_stalled{instance="a"}
+        values: 1 0 1 0 1
+    alert_rule_test:
+      - {eval_time: 1m, alertname: QuorateServerAlarm, exp_alerts: []}
+      - eval_time: 3m
+        alertname: QuorateServerAlarm
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: token}
+            exp_annotations:
+              summary: A quorate server has the alarm token.
+              description: Run `quorate server alarms` to see the cause and the remedy.
+      - eval_time: 4m
+        alertname: QuorateJournalStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: The quorate server cannot write its journal.
+              description: No task can begin. Check the disk of the server's QUORATE_HOME, or its database.
+
   - name: QuorateJournalStalled
     interval: 1m
     input_series:
@@ -199,11 +251,17 @@ tests:
         values: 13800+60x70
       - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="window"}
         values: 90000+60x70
+      - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="behind"}
+        values: 13800+60x70
     alert_rule_test:
       - {eval_time: 15m, alertname: QuorateTaskWaitsLong, exp_alerts: []}
       - eval_time: 25m
         alertname: QuorateTaskWaitsLong
         exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, reason: behind}
+            exp_annotations:
+              summary: A task on prod is over 4 hours old and still waits (behind).
+              description: Run `quorate queue -c prod`.
           - exp_labels: {severity: warning, cluster: prod, reason: approval}
             exp_annotations:
               summary: A task on prod is over 4 hours old and still waits (approval).
