@@ -60,6 +60,8 @@ class Receiver(Mock):
         super().__init__(("127.0.0.1", 0), PostHandler)
         self.status = status
         self.posts: list[Post] = []
+        # The server's own alarms, which are not in the order of its journal.
+        self.alarms: list[Post] = []
 
 
 def webhook_options(directory: Path, url: str, key: bytes) -> list[str | Path]:
@@ -79,7 +81,8 @@ class PostHandler(BaseHTTPRequestHandler):
             # The sender was killed. A real receiver drops such a request too.
             return
         post = Post(self.path, headers, body, self.server.status)
-        self.server.posts.append(post)
+        is_alarm = headers.get("webhook-id", "").startswith("alarm-")
+        (self.server.alarms if is_alarm else self.server.posts).append(post)
         with suppress(ConnectionError):
             self.send_response(post.status)
             self.send_header("Content-Length", "0")

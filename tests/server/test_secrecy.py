@@ -20,7 +20,9 @@ def read_everything(admin: Client, names: dict[str, str]) -> None:
         if "get" in methods:
             known = {it["name"] for it in methods["get"]["parameters"]}
             words = "&".join(f"{key}={value}" for key, value in query.items() if key in known)
-            admin.request("GET", f"{route.format(**names)}?{words}").expect(200)
+            # The cluster has no store.
+            status = 409 if route.endswith("{cluster}/backups") else 200
+            admin.request("GET", f"{route.format(**names)}?{words}").expect(status)
     admin.request("POST", f"clusters/{names['cluster']}/plan?verbose=true", {"command": "status"}).expect(200)
 
 
@@ -71,6 +73,9 @@ def test_no_secret_leaves_its_file(ground: Ground) -> None:
         admin.with_token(None).request("GET", "me", headers={"Authorization": token}).expect_problem(401)
 
         names = {"cluster": "test", "task": task, "node": ground.test.seed, "schedule": "yearly"}
+        template = {"provider": "cql", "cql-username": "ops", "cql-password-from": "file:cql"}
+        admin.request("PUT", "templates/small", {"settings": template}).expect(201)
+        names["template"] = "small"
         names["finding"] = wait_for("a finding", lambda: admin.items("findings"))[0]["id"]
         read_everything(admin, names)
         # The node refuses the CQL password, so that errors about it are written.
@@ -88,7 +93,7 @@ def test_no_secret_leaves_its_file(ground: Ground) -> None:
 
     places = {f"answer {at} to {it.request}": repr(it.headers).encode() + it.body for at, it in enumerate(transcript)}
     places["the log"] = server.log_file.read_bytes()
-    posts = receiver.posts + notified.posts
+    posts = receiver.posts + receiver.alarms + notified.posts
     places["the notifications"] = b"".join(it.body + repr(it.headers).encode() for it in posts)
     for path in server.home.rglob("*"):
         name = str(path.relative_to(server.home))

@@ -2,6 +2,7 @@
 pub(crate) mod body;
 pub(crate) mod cross_site;
 pub(crate) mod listener;
+pub(crate) mod proxies;
 pub(crate) mod rate_limit;
 pub(crate) mod reply;
 pub(crate) mod tls;

@@ -1,11 +1,15 @@
 //! Builds the API's objects from the server's state.
+mod alarms;
 mod audience;
 mod events;
 pub(crate) mod findings;
 mod healing_events;
+mod lifecycle_events;
+mod person_events;
 mod servers;
 mod tasks;
 
+pub(crate) use alarms::alarms_json;
 pub(crate) use audience::Audience;
 pub(crate) use events::Event;
 pub(crate) use servers::servers_json;
@@ -57,6 +61,9 @@ pub(crate) fn cluster_json(cluster: &Cluster) -> rest::Cluster {
         settings: json!(cluster.spec.settings),
         arguments: json!(cluster.spec.arguments),
         labels: Some(cluster.spec.labels.clone()),
+        state: cluster.life.state().into(),
+        state_task: cluster.life.task().map(String::from),
+        template: cluster.life.template.clone(),
         cluster_name: cluster.cassandra_name.clone(),
         nodes: cluster.nodes.iter().map(node).collect(),
         health: worst_state(cluster).map(String::from),
@@ -146,6 +153,10 @@ pub(crate) fn token_json(token: &Token) -> rest::Token {
         certificate: token.certificate.clone(),
         created: Timestamp::new(token.created_at),
         expires: token.expires_at.map(Timestamp::new),
+        person: token.owner.person.clone(),
+        groups: std::iter::zip(&token.owner.groups, token.by_group())
+            .map(|(group, rights)| rest::Token { name: group.name.clone(), ..token_json(&rights) })
+            .collect(),
         secret: None,
         server_version: None,
     }

@@ -1,5 +1,6 @@
 //! Prometheus metrics. They are read from the fleet at each scrape, so none outlives its node.
 use crate::{
+    alarms::AlarmKind,
     json::findings::demoted_rules,
     live::{coverage_snapshot::CoverageSnapshot, lock},
     state::State,
@@ -12,11 +13,13 @@ use std::{
 };
 
 /// The name of each metric without `quorate_`, and its help. Counters end in `_total`.
-const METRICS: [(&str, &str); 42] = [
+const METRICS: &[(&str, &str)] = &[
     ("build_info", "The version of the server."),
     ("blind", "1 if most clusters do not answer, so the fault is probably the server's."),
     ("journal_records_total", "Records in the server's journal."),
     ("journal_stalled", "1 if the server cannot write its journal."),
+    ("server_alarms", "Alarms about the server itself, by kind."),
+    ("server_backup_timestamp_seconds", "Start of the newest scheduled backup of the server."),
     ("pool_leader", "1 if this server leads the pool."),
     ("pool_has_leader", "1 if any server leads the pool."),
     ("pool_standbys", "Servers that would take the pool over."),
@@ -189,6 +192,16 @@ impl Samples {
         }
     }
 
+    fn add_alarms(&mut self, state: &State, caller: &Token) {
+        let alarms = state.alarms.current();
+        for (kind, name) in AlarmKind::ALL {
+            if caller.labels.is_empty() || kind.severity() == quorate_rest::Alarm::CRITICAL {
+                let count = alarms.values().filter(|alarm| alarm.kind == kind).count() as u32;
+                self.add("server_alarms", &[("kind", name), ("severity", kind.severity())], count);
+            }
+        }
+    }
+
     fn add_schedule(&mut self, schedule: &Schedule) {
         let spec = &schedule.spec;
         let labels = [
@@ -257,6 +270,10 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     samples.add("blind", &[], fleet.pools.keys().any(|pool| fleet.is_blind(pool)));
     samples.add("journal_records_total", &[], state.head.borrow().seq as f64);
     samples.add("journal_stalled", &[], state.stall().is_some());
+    samples.add_alarms(state, caller);
+    if let Some(at) = *lock(&state.live.server_backup_at) {
+        samples.add("server_backup_timestamp_seconds", &[], (at / 1000) as f64);
+    }
     for cluster in fleet.clusters.values().filter(|cluster| caller.may_see(cluster)) {
         samples.add_cluster(state, cluster);
         if let Some(coverage) = state.live.coverage(&cluster.name) {
@@ -271,7 +288,7 @@ pub(crate) fn render(state: &State, caller: &Token) -> String {
     samples.add_healing(&fleet, caller);
     samples.add_tasks(&fleet, caller, state.now());
     let mut text = String::new();
-    for (name, help) in METRICS {
+    for &(name, help) in METRICS {
         let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
         let _ = writeln!(text, "# HELP quorate_{name} {help}\n# TYPE quorate_{name} {kind}");
         text.extend(samples.0.remove(name));

@@ -1,6 +1,7 @@
 //! Writes events to the server's log, and the head of the audit chain every hour.
 //!
 //! Whoever owns the database could rewrite a chain that nobody has seen.
+pub(crate) mod alarm_posts;
 pub(crate) mod webhook;
 
 use crate::{

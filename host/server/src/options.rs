@@ -1,4 +1,7 @@
 //! The options of a server.
+use crate::backup::options::BackupSchedule;
+use crate::http::proxies::TrustedProxy;
+use crate::sign_on::SignOn;
 use quorate_contract::Manifest;
 use quorate_engine::EngineError;
 use quorate_sql::Postgres;
@@ -58,6 +61,8 @@ pub struct ServerOptions {
     pub client_ca: Option<PathBuf>,
     /// A proxy provides TLS, so plain HTTP is allowed outside loopback.
     pub behind_proxy: bool,
+    /// The proxies that may name the addresses of their clients.
+    pub trusted_proxies: Vec<TrustedProxy>,
     /// The maximum number of running tasks.
     pub max_running: usize,
     /// The maximum number of one token's requests per second.
@@ -66,8 +71,12 @@ pub struct ServerOptions {
     pub probe_interval: Duration,
     /// The time after a task's end for which its job's journal and output are kept.
     pub keep_jobs: Duration,
+    /// The server's own backups.
+    pub backups: Option<BackupSchedule>,
     /// The receivers of notifications.
     pub webhooks: Vec<WebhookFiles>,
+    /// Without this, only tokens and client certificates identify a caller.
+    pub sign_on: Option<Arc<SignOn>>,
     /// Replace the token `admin`, whose secret was lost.
     pub reset_admin_token: bool,
     /// The version of quorate.

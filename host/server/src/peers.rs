@@ -11,23 +11,25 @@ mod shortages;
 pub(crate) use election::{give_up_pools, hand_over, take_free_pools};
 pub(crate) use heartbeat::{announce_leaving, join, leave};
 
-use crate::state::State;
+use crate::{
+    state::State,
+    supervisor::{Supervisor, begin_round},
+};
 use std::{sync::Arc, time::Duration};
-use tokio::task::JoinSet;
 
 /// The interval at which the journal is checked for other servers' records.
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Starts the loops, unless the server runs on SQLite.
-pub(crate) fn spawn(state: &Arc<State>, loops: &mut JoinSet<()>) {
+pub(crate) fn spawn(state: &Arc<State>, loops: &mut Supervisor) {
     let Some(membership) = &state.membership else { return };
     // Busy jobs must not delay a heartbeat.
-    loops.spawn_on(heartbeat::run(state.clone()), membership.options.database.runtime());
-    loops.spawn(election::run(state.clone()));
-    loops.spawn(shortages::run(state.clone()));
-    let state = state.clone();
-    loops.spawn(async move {
+    loops.spawn_on(membership.options.database.runtime(), "heartbeat", state, heartbeat::run);
+    loops.spawn("election", state, election::run);
+    loops.spawn("check of secrets", state, shortages::run);
+    loops.spawn("reader of the journal", state, |state| async move {
         loop {
+            begin_round(FOLLOW_INTERVAL);
             // A failure is logged.
             let _ = state.follow().await;
             tokio::time::sleep(FOLLOW_INTERVAL).await;

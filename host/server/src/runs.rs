@@ -3,6 +3,7 @@
 //! It compares the fleet with the executors and corrects the difference, so it needs no memory of
 //! what has happened, and a restart is no special case.
 mod brake;
+mod cluster_changes;
 mod executor;
 mod job_observer;
 mod job_report;
@@ -10,6 +11,7 @@ mod job_report;
 use crate::{
     live::lock,
     state::{Lifecycle, State},
+    supervisor::begin_round,
 };
 use quorate_engine::StopRequest;
 use quorate_fleet::{Fleet, Limits, Phase, Record, Task, TaskChange};
@@ -46,6 +48,7 @@ impl Runs {
     pub(crate) async fn dispatch(self) {
         let (state, limits) = (&self.state, self.state.limits);
         while state.lifecycle() != Lifecycle::Exiting {
+            begin_round(TICK);
             // A failed write is logged, and the next round decides again.
             let _ = state.record(move |fleet, now| fleet.tick(now, &limits)).await;
             let lifecycle = state.lifecycle.subscribe();

@@ -3,16 +3,22 @@ use crate::{
     api::Api,
     dashboard::Dashboard,
     files::{directories::Directories, retention},
-    http::{listener, tls::Tls},
+    http::{
+        listener::{self, Listener},
+        proxies::Proxies,
+        tls::Tls,
+    },
     monitors,
-    notifications::{self, webhook::Webhook},
+    notifications::{self, alarm_posts, webhook::Webhook},
     options::ServerOptions,
     peers,
     problem::Problem,
     requests::tokens::{admin_token_path, ensure_admin_token},
     runs::{Runs, awaited_tasks},
+    self_checks,
     state::{Change, Lifecycle, State, host_name},
     store::open_journal,
+    supervisor::Supervisor,
 };
 use quorate_engine::{EngineError, Session};
 use quorate_fleet::{Fleet, Record};
@@ -26,7 +32,6 @@ use std::{
 use tokio::{
     net::TcpListener,
     runtime::{self, Handle, Runtime},
-    task::JoinSet,
     time::{sleep, timeout},
 };
 
@@ -45,10 +50,16 @@ pub struct Server {
     address: SocketAddr,
     has_new_admin_token: bool,
     /// The loops that end when the server is dropped.
-    loops: JoinSet<()>,
+    loops: Supervisor,
     /// The probes have a thread of their own. Otherwise a job that computes for a second would make
-    /// healthy nodes look slow.
-    probes: Option<Runtime>,
+    /// healthy nodes look slow. So has the watchdog, which must work while all others hang.
+    runtimes: Vec<Runtime>,
+}
+
+fn runtime_with_one_thread(name: &str) -> Result<Runtime, EngineError> {
+    let mut builder = runtime::Builder::new_multi_thread();
+    let built = builder.worker_threads(1).thread_name(name).enable_all().build();
+    built.map_err(EngineError::unreadable)
 }
 
 fn listening_url(address: SocketAddr, uses_tls: bool) -> String {
@@ -110,33 +121,50 @@ impl Server {
             state.commit(None, |_, _| Ok((Change::default(), ()))).await?;
         }
         peers::join(&state).await?;
-        let mut loops = JoinSet::new();
+        let mut loops = Supervisor::default();
         let mut webhooks = Vec::new();
         for files in &state.options.webhooks {
             webhooks.push(Webhook::open(&state, files).await?);
         }
-        let logged = state.rewound.borrow().unwrap_or(state.head.borrow().seq);
+        let mut logged = Some(state.rewound.borrow().unwrap_or(state.head.borrow().seq));
+        monitors::clock::start(&state).await?;
         record_start(&state).await?;
         let has_new_admin_token = ensure_admin_token(&state).await?;
-        let mut probes = runtime::Builder::new_multi_thread();
-        let probes = probes.worker_threads(1).thread_name("probes").enable_all().build();
-        let probes = probes.map_err(EngineError::unreadable)?;
         peers::take_free_pools(&state).await?;
+        let probes = runtime_with_one_thread("probes")?;
+        let watchdog = runtime_with_one_thread("watchdog")?;
         peers::spawn(&state, &mut loops);
         let runs = Runs::new(state.clone());
         for webhook in webhooks {
-            loops.spawn(webhook.run());
+            loops.spawn("sender of events", &webhook, Webhook::run);
+            loops.spawn_on(watchdog.handle(), "sender of alarms", &webhook, alarm_posts::run);
         }
-        loops.spawn(notifications::run(state.clone(), logged));
-        loops.spawn(runs.clone().dispatch());
-        loops.spawn_on(monitors::health::run(state.clone(), Handle::current()), probes.handle());
-        loops.spawn(monitors::coverage::run(state.clone()));
-        loops.spawn(monitors::healing::run(state.clone()));
-        loops.spawn(monitors::placement::run(state.clone()));
-        loops.spawn(retention::run(state.clone()));
+        self_checks::spawn((&state, tls.clone()), &mut loops, watchdog.handle());
+        loops.spawn("log of events", &state, move |state| {
+            // After a panic, it goes on at the journal's end.
+            let after = logged.take().unwrap_or_else(|| state.head.borrow().seq);
+            notifications::run(state, after)
+        });
+        loops.spawn("dispatcher", &runs, Runs::dispatch);
+        let workers = Handle::current();
+        loops.spawn_on(probes.handle(), "health monitor", &state, move |state| {
+            monitors::health::run(state, workers.clone())
+        });
+        loops.spawn("monitor of repairs and backups", &state, monitors::coverage::run);
+        loops.spawn("self-healing", &state, monitors::healing::run);
+        loops.spawn("monitor of racks", &state, monitors::placement::run);
+        loops.spawn("monitor of the clock", &state, monitors::clock::run);
+        loops.spawn("monitor of single sign-on", &state, monitors::sign_on::run);
+        loops.spawn("removal of old jobs", &state, retention::run);
+        loops.spawn("audit of refusals", &state, crate::audit::run);
+        loops.spawn("own backup", &state, crate::backup::scheduled::run);
         let dashboard = Dashboard::new(state.clone(), Api::new(state.clone()), tls.is_some());
-        loops.spawn(listener::run(socket, tls.clone(), Arc::new(dashboard)));
-        Ok(Self { state, runs, tls, address, has_new_admin_token, loops, probes: Some(probes) })
+        let trusted = state.options.trusted_proxies.clone();
+        let proxies = Proxies { trusted, is_behind_proxy: state.options.behind_proxy };
+        let listener = Listener { socket, tls: tls.clone(), proxies, handler: Arc::new(dashboard) };
+        loops.spawn("listener", &Arc::new(listener), listener::run);
+        let runtimes = vec![probes, watchdog];
+        Ok(Self { state, runs, tls, address, has_new_admin_token, loops, runtimes })
     }
 
     /// Returns the URL at which the server is reached.
@@ -174,9 +202,18 @@ impl Server {
     /// Reads the TLS files again, and logs the result. After a failure the old ones stay in use.
     pub fn reload_tls(&self) {
         self.state.log(&match self.tls.as_ref().map(|tls| tls.reload()) {
-            None => "nothing to reload: the server uses no TLS".into(),
+            None => "the server has no TLS files to reload".into(),
             Some(Ok(())) => "reloaded the TLS files".into(),
             Some(Err(error)) => format!("still using the old TLS files: {}", error.message),
+        });
+    }
+
+    /// Reads the files of single sign-on again, if there are any, and logs the result.
+    pub fn reload_sign_on(&self) {
+        let Some(sign_on) = &self.state.options.sign_on else { return };
+        self.state.log(&match sign_on.reload() {
+            Ok(()) => "reloaded the settings of single sign-on".into(),
+            Err(error) => format!("still using the old single sign-on: {}", error.message),
         });
     }
 
@@ -226,6 +263,7 @@ impl Server {
         let _ = timeout(EXIT_TIMEOUT, peers::give_up_pools(&self.state)).await;
         let _ = timeout(SNAPSHOT_TIMEOUT, self.state.snapshot()).await;
         self.loops.shutdown().await;
+        let _ = timeout(EXIT_TIMEOUT, crate::audit::record_refusals(&self.state, None)).await;
         let _ = timeout(EXIT_TIMEOUT, peers::leave(&self.state)).await;
         notifications::log_head(&self.state);
     }
@@ -234,6 +272,6 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         // Dropping a runtime would block this thread, which runs other tasks.
-        self.probes.take().into_iter().for_each(Runtime::shutdown_background);
+        self.runtimes.drain(..).for_each(Runtime::shutdown_background);
     }
 }

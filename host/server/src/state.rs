@@ -1,7 +1,10 @@
 //! The state that all parts of the server share. `journal` has the one way to change it.
 mod journal;
+mod stall;
 
 use crate::{
+    alarms::{AlarmKind, Alarms},
+    clock::ServerClock,
     files::directories::Directories,
     live::{Live, cql_slots::CqlSlots, lock},
     options::ServerOptions,
@@ -13,8 +16,9 @@ use quorate_contract::Manifest;
 use quorate_engine::{Session, SshEnvironment, current_operator};
 use quorate_fleet::{Cluster, Fleet, Limits, Record, Task};
 use quorate_ring::parse::is_unprintable;
+use stall::Stall;
 use std::{
-    collections::VecDeque,
+    collections::{BTreeMap, VecDeque},
     sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, atomic::AtomicBool},
     time::Instant,
 };
@@ -59,6 +63,7 @@ pub(crate) struct State {
     pub(crate) limits: Limits,
     pub(crate) directories: Directories,
     pub(crate) session: Session,
+    pub(crate) clock: ServerClock,
     pub(crate) ssh: SshEnvironment,
     /// This machine's name.
     pub(crate) host: String,
@@ -78,8 +83,10 @@ pub(crate) struct State {
     pub(crate) changed: Notify,
     /// The journal has a record that this version cannot read.
     pub(crate) is_unreadable: AtomicBool,
-    /// The last failure of the journal, until it works again.
-    stall: Mutex<Option<Problem>>,
+    pub(crate) alarms: Alarms,
+    /// The reason why a running job cannot write its journal, by task.
+    pub(crate) stalled_jobs: Mutex<BTreeMap<String, String>>,
+    stall: Mutex<Stall>,
     database: Database,
     writer: Mutex<Writer>,
     /// The time up to which the other servers' records are applied.
@@ -95,10 +102,12 @@ pub(crate) fn host_name() -> String {
 
 impl State {
     pub(crate) fn new(
-        (session, directories, options): (Session, Directories, ServerOptions),
+        (mut session, directories, options): (Session, Directories, ServerOptions),
         url: String,
         OpenJournal { database, writer, fleet, membership }: OpenJournal,
     ) -> Self {
+        let clock = ServerClock::new(session.clock.clone());
+        session.clock = clock.for_job();
         // Longer than one interval, in which the probes of all other clusters arrive.
         let alarm_delay_ms = options.probe_interval.as_millis() as u64 * 4 / 3;
         let instance = membership.as_ref().map(|membership| membership.instance);
@@ -108,6 +117,7 @@ impl State {
             ssh: SshEnvironment::new(directories.secrets.clone()),
             directories,
             session,
+            clock,
             host: host_name(),
             url,
             membership,
@@ -119,6 +129,8 @@ impl State {
             rewound: watch::Sender::new(None),
             changed: Notify::new(),
             is_unreadable: AtomicBool::new(false),
+            alarms: Alarms::default(),
+            stalled_jobs: Mutex::default(),
             stall: Mutex::default(),
             database,
             writer: Mutex::new(writer),
@@ -155,27 +167,56 @@ impl State {
         self.membership.as_ref().is_none_or(|it| it.leads(&cluster.pool()))
     }
 
-    /// Returns the last failure of the journal, unless it works again.
+    /// Returns this server's name.
+    pub(crate) fn server_name(&self) -> &str {
+        self.membership.as_ref().map_or(&self.host, |own| &own.name)
+    }
+
+    /// Raises the one alarm of a kind, or ends it with `None`. The text names fault and remedy.
+    pub(crate) fn set_alarm(&self, kind: AlarmKind, text: Option<String>) {
+        self.set_alarm_of(kind, "", text);
+    }
+
+    /// Raises or ends the alarm about one subject.
+    pub(crate) fn set_alarm_of(&self, kind: AlarmKind, subject: &str, text: Option<String>) {
+        let found = Vec::from_iter(text.map(|text| (subject.to_owned(), text)));
+        for line in self.alarms.replace((kind, Some(subject)), found, self.now()) {
+            self.log(&line);
+        }
+    }
+
+    /// Raises an alarm for each subject and text, and ends all others of the kind.
+    pub(crate) fn set_alarms(&self, kind: AlarmKind, found: Vec<(String, String)>) {
+        for line in self.alarms.replace((kind, None), found, self.now()) {
+            self.log(&line);
+        }
+    }
+
+    /// Returns the reason why the journal cannot be written; `None` if it works.
     pub(crate) fn stall(&self) -> Option<Problem> {
-        lock(&self.stall).clone()
+        lock(&self.stall).problem(Instant::now())
     }
 
-    /// Notes whether the journal works, and logs a change.
+    /// Notes whether the journal works.
     pub(crate) fn set_stalled(&self, problem: Option<&Problem>) {
-        let earlier = std::mem::replace(&mut *lock(&self.stall), problem.cloned());
-        match (earlier, problem) {
-            (None, Some(it)) => self.log(&format!("cannot write the journal: {}", it.error.text)),
-            (Some(_), None) => self.log("the journal can be written again"),
-            (None, None) | (Some(_), Some(_)) => {}
+        lock(&self.stall).failure = problem.cloned();
+        if problem.is_some() {
+            self.update_journal_alarm();
         }
     }
 
-    /// Fails at once while a shared database is down. The heartbeat finds out when it is back.
+    /// Raises or ends the journal's alarm, without the writer's lock.
+    pub(crate) fn update_journal_alarm(&self) {
+        let mut stall = lock(&self.stall);
+        self.set_alarm(AlarmKind::Journal, stall.alarm(Instant::now()));
+    }
+
+    /// Fails at once while a write hangs, or a shared database is down. The heartbeat finds out
+    /// when that is back.
     pub(crate) fn check_database(&self) -> Result<(), Problem> {
-        match self.stall().filter(|_| self.is_shared()) {
-            Some(problem) => Err(Problem { code: "storage", ..problem }),
-            None => Ok(()),
-        }
+        let (stall, now) = (lock(&self.stall), Instant::now());
+        let problem = if self.is_shared() { stall.problem(now) } else { stall.hang(now) };
+        problem.map_or(Ok(()), |problem| Err(Problem { code: "storage", ..problem }))
     }
 
     pub(crate) fn lifecycle(&self) -> Lifecycle {

@@ -23,7 +23,10 @@ pub(crate) struct ServeArgs {
     /// Serve plain HTTP, because a proxy provides TLS
     #[arg(long, conflicts_with_all = ["tls_cert", "tls_client_ca"])]
     pub(crate) behind_proxy: bool,
-    /// Run at most N tasks at a time, in all clusters
+    /// Address or network whose X-Forwarded-For counts; may be repeated
+    #[arg(long, value_name = "ADDR", value_delimiter = ',')]
+    pub(crate) trusted_proxy: Vec<quorate_server::TrustedProxy>,
+    /// Run N tasks at a time; backups and urgent tasks may exceed it
     #[arg(long, value_name = "N", default_value = "64", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) max_running: u16,
     /// Accept at most N requests a second per token
@@ -41,9 +44,14 @@ pub(crate) struct ServeArgs {
     /// Sign notifications with the key in this file
     #[arg(long, value_name = "FILE", requires = "webhook_url_file")]
     pub(crate) webhook_secret_file: Option<PathBuf>,
+    /// Offer single sign-on as this TOML file says; SIGHUP reloads it
+    #[arg(long, value_name = "FILE")]
+    pub(crate) sso: Option<PathBuf>,
     /// Replace the token `admin`, if its secret is lost
     #[arg(long)]
     pub(crate) reset_admin_token: bool,
+    #[command(flatten)]
+    pub(crate) backups: super::server_backup::BackupScheduleArgs,
     #[command(flatten)]
     pub(crate) database: DatabaseArgs,
     /// Name of this server [default: that of the machine]

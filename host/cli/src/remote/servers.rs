@@ -22,13 +22,17 @@ pub(super) fn run(verb: ServersVerb, client: &ApiClient) -> Result<(), EngineErr
             let all = client.get::<Servers>("/servers")?;
             print_as(format, &list_text(&all), all.json);
         }
+        ServersVerb::Alarms(format) => super::server_alarms::run(format, client)?,
         ServersVerb::Drain { server, end: false } => drain(&server, client)?,
         ServersVerb::Drain { server, end: true } => {
             client.call("DELETE", &drain_path(&server), &[], None)?;
             print_text(&format!("{server} may lead again; see `quorate server list`"));
         }
-        ServersVerb::Migrate { .. } => {
-            return Err(EngineError::usage("`server migrate` runs only on this machine"));
+        ServersVerb::Review { accept, format } => {
+            super::restore_review::run(accept, format, client)?;
+        }
+        ServersVerb::Migrate { .. } | ServersVerb::Backup { .. } | ServersVerb::Restore { .. } => {
+            return Err(EngineError::usage("this runs only on the server's machine"));
         }
     }
     Ok(())

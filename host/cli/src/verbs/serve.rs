@@ -22,7 +22,12 @@ pub(crate) async fn serve(args: ServeArgs) -> Result<u8, EngineError> {
     if args.demo {
         return serve_demo(args, &mut signals).await;
     }
-    let server = start(home()?, options(args)?).await?;
+    let (home, options) = (home()?, options(args)?);
+    tokio::select! {
+        waited = quorate_server::wait_for_older_servers(&home, &options) => waited?,
+        () = async { while signals.next().await == StopSignal::HangUp {} } => return Ok(0),
+    }
+    let server = start(home, options).await?;
     print_access(&server);
     run_until_stopped(server, &mut signals).await;
     Ok(0)
@@ -84,6 +89,7 @@ fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
     let webhook = |url| Some(WebhookFiles { url, secret: args.webhook_secret_file.clone()? });
     Ok(ServerOptions {
         shared: shared_options(&args)?,
+        backups: super::server_backup::schedule(&args.backups)?,
         listen: args.listen,
         tls: args
             .tls_cert
@@ -91,11 +97,13 @@ fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
             .map(|(certificate, key)| TlsFiles { certificate, key }),
         client_ca: args.tls_client_ca,
         behind_proxy: args.behind_proxy,
+        trusted_proxies: args.trusted_proxy,
         max_running: args.max_running.into(),
         rate_limit: args.rate_limit,
         probe_interval: Duration::from_millis(args.probe_interval),
         keep_jobs: Duration::from_millis(args.keep_jobs),
         webhooks: args.webhook_url_file.into_iter().filter_map(webhook).collect(),
+        sign_on: args.sso.as_deref().map(quorate_server::SignOn::open).transpose()?,
         reset_admin_token: args.reset_admin_token,
         version: crate::version::VERSION.into(),
         commands: Arc::new(|| Ok(load_commands(&[])?.manifests)),
@@ -138,10 +146,11 @@ fn print_access(server: &Server) {
     }
 }
 
-/// Waits for SIGINT or SIGTERM. SIGHUP reloads the TLS files.
+/// Waits for SIGINT or SIGTERM. SIGHUP reloads the files of TLS and of single sign-on.
 async fn wait_for_stop(server: &Server, signals: &mut SignalReceiver) {
     while signals.next().await == StopSignal::HangUp {
         server.reload_tls();
+        server.reload_sign_on();
     }
 }
 

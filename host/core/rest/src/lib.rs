@@ -13,29 +13,42 @@
 //! `StressRequest`.
 #![expect(missing_docs, reason = "only a key whose name does not explain it has a description")]
 
+mod alarms;
 mod answers;
 mod clusters;
 mod events;
 mod healing;
 mod instructions;
+mod people;
+mod restore_review;
 mod schedules;
 mod servers;
+mod stored_backups;
 mod tasks;
+mod templates;
+mod token_work;
 mod tokens;
 
+pub use alarms::Alarm;
 pub use answers::{Commands, Object, Page, Problem, Report};
 pub use clusters::{
     CheckAlarm, Cluster, Coverage, Health, MAX_REASON_CHARS, NewSuspension, Node, NodeHealth,
     Suspension,
 };
 pub use events::{
-    AuditEntry, Event, Message, NodeOutput, Stalled, StateCheck, StatementOutput, TaskEvent,
+    ArchiveHead, AuditEntry, Event, Message, NewArchive, NodeOutput, Stalled, StateCheck,
+    StatementOutput, TaskEvent,
 };
 pub use healing::{Choice, Decision, DemotedRule, Finding, Healing, Hold, Machine, Reset};
 pub use instructions::{Delivery, Instruction, JobSettings};
+pub use people::{LOGIN_PREFIX, Login, NewLogin, Person};
+pub use restore_review::RestoreReview;
 pub use schedules::{SavedDefinition, Schedule, Slot};
 pub use servers::{Pool, Server, Servers};
+pub use stored_backups::{StoredBackup, StoredBackups};
 pub use tasks::{Approval, NewTask, OutputSizes, Outputs, Queue, Reason, Task, TaskError, Tasks};
+pub use templates::{NewCluster, Template};
+pub use token_work::TokenWork;
 pub use tokens::{JoinToken, NewJoinToken, NewToken, Token};
 
 const DIGEST_PATTERN: &str = "^[0-9a-f]{64}$";

@@ -2,9 +2,9 @@
 use super::{
     audit, blob_upload, check_ins, clusters, cql_requests, findings, inspection,
     job_details::{self, MAX_OUTPUT_BYTES},
-    plugins,
+    people, plugins,
     query::{CURSOR, Kind, LIMIT, MAX_INTEGER, Parameter},
-    queues,
+    queues, restore_review,
     route::{
         Access::{Admin, Operator, Viewer},
         Action, Input,
@@ -13,16 +13,19 @@ use super::{
     },
     schedules,
     schemas::schema,
-    servers, task_control, task_stream, tasks, token_admin,
+    servers, stored_backups, task_control, task_stream, tasks, templates, token_admin, token_work,
 };
 use quorate_engine::{CqlRequest, LogRequest, StressRequest};
 use quorate_fleet::{
     ContinueOptions, FINDING_STATES, MachineReport, ScheduleSpec, TASK_STATES, TaskRequest,
+    TemplateSpec,
 };
 use quorate_rest::{
-    AuditEntry, Cluster, Commands, Coverage, Decision, Delivery, Event, Finding, Healing, Health,
-    Instruction, JoinToken, Machine, NewJoinToken, NewSuspension, NewTask, NewToken, Object,
-    Outputs, Queue, Report, Reset, Schedule, Servers, StateCheck, Suspension, Task, Tasks, Token,
+    ArchiveHead, AuditEntry, Cluster, Commands, Coverage, Decision, Delivery, Event, Finding,
+    Healing, Health, Instruction, JoinToken, Login, Machine, NewArchive, NewCluster, NewJoinToken,
+    NewLogin, NewSuspension, NewTask, NewToken, Object, Outputs, Person, Queue, Report, Reset,
+    Schedule, Servers, StateCheck, StoredBackups, Suspension, Task, Tasks, Template, Token,
+    TokenWork,
 };
 use quorate_spec::ClusterSpec;
 use quorate_views::{CallReport, PluginList};
@@ -60,6 +63,10 @@ const KEEP: Parameter = ("keep", Kind::Texts, "As --keep");
 const KEYSPACE: Parameter = ("keyspace", Kind::Texts, "As --quorum-keyspace");
 const RF: Parameter = ("rf", Kind::Texts, "As --rf");
 const ACCEPT_OUTAGE: Parameter = ("accept_outage", Kind::Texts, "As --accept-outage");
+const PLAN: &[Parameter] = &[
+    ("verbose", Kind::Switch, "As -v"),
+    ("checks", Kind::Switch, "As --dry-run: also run the checks that change nothing"),
+];
 const PIECE: &[Parameter] = &[
     ("offset", Kind::Number(0, MAX_INTEGER), "The first byte"),
     ("bytes", Kind::Number(1, MAX_OUTPUT_BYTES), "The most bytes; 1 MiB by default"),
@@ -70,6 +77,8 @@ const PIECE: &[Parameter] = &[
 pub(super) const ROUTES: &[Route] = &[
     route("GET", "/livez", Action::Live, Media("text/plain"), "Check that the process runs"),
     route("GET", "/readyz", Action::Ready, Media("text/plain"), "Check that it can begin tasks"),
+    route("HEAD", "/livez", Action::Live, Media("text/plain"), "As GET, without a body"),
+    route("HEAD", "/readyz", Action::Ready, Media("text/plain"), "As GET, without a body"),
     route("GET", "/api/v1/openapi.json", Action::Document, Json(schema::<Object>),
         "Get this document"),
     route("GET", "/metrics", Action::Call(Viewer, |call| Box::pin(clusters::metrics(call))),
@@ -81,6 +90,23 @@ pub(super) const ROUTES: &[Route] = &[
         "List the plugins that are installed on this server"),
     api!(PUT "/blobs/{digest}", Operator, blob_upload::put, Nothing, "Upload a file argument")
         .input(Input::Bytes),
+
+    api!(GET "/templates", Viewer, templates::list, Page(schema::<Template>),
+        "List the templates for new clusters")
+        .query(&[LIMIT, CURSOR]),
+    api!(GET "/templates/{template}", Viewer, templates::get, Versioned(schema::<Template>),
+        "Get a template"),
+    api!(PUT "/templates/{template}", Admin, templates::put, Versioned(schema::<Template>),
+        "Save a template")
+        .input(Input::Json(schema::<TemplateSpec>)),
+    api!(DELETE "/templates/{template}", Admin, templates::delete, Nothing, "Remove a template"),
+    api!(POST "/templates/{template}/plan", Operator, templates::plan, Json(schema::<Report>),
+        "Plan a new cluster")
+        .input(Input::Json(schema::<TaskRequest>))
+        .query(PLAN),
+    api!(POST "/templates/{template}/clusters", Operator, templates::create_cluster,
+        Accepted(schema::<Tasks>), "Create a cluster, empty or from a backup")
+        .input(Input::Json(schema::<NewCluster>)),
 
     api!(GET "/clusters", Viewer, clusters::list, Page(schema::<Cluster>), "List the clusters")
         .query(&[LIMIT, CURSOR, ("label", Kind::Texts, "Only those with this KEY=VALUE")]),
@@ -98,6 +124,9 @@ pub(super) const ROUTES: &[Route] = &[
         "Get the nodes' states from the latest probes"),
     api!(GET "/clusters/{cluster}/coverage", Viewer, clusters::coverage, Json(schema::<Coverage>),
         "Get the last repair of each table and the last backup, without reading the cluster"),
+    api!(GET "/clusters/{cluster}/backups", Viewer, stored_backups::list,
+        Json(schema::<StoredBackups>), "List the backups in the cluster's saved store")
+        .query(&[("refresh", Kind::Switch, "Read the store, even if there is a recent list")]),
     api!(GET "/clusters/{cluster}/topology", Viewer, inspection::topology, Json(schema::<Report>),
         "Run `quorate topology`")
         .query(&[
@@ -136,10 +165,7 @@ pub(super) const ROUTES: &[Route] = &[
     api!(POST "/clusters/{cluster}/plan", Operator, inspection::plan, Json(schema::<Report>),
         "Run `quorate plan`")
         .input(Input::Json(schema::<TaskRequest>))
-        .query(&[
-            ("verbose", Kind::Switch, "As -v"),
-            ("checks", Kind::Switch, "As --dry-run: also run the checks that change nothing"),
-        ]),
+        .query(PLAN),
     api!(POST "/clusters/{cluster}/cql", Viewer, cql_requests::cql, EVENTS,
         "Run `quorate cql`; needs allow_cql, and for a change the role operator")
         .input(Input::Json(schema::<CqlRequest>))
@@ -257,6 +283,13 @@ pub(super) const ROUTES: &[Route] = &[
     api!(DELETE "/join-tokens/{token}", Admin, check_ins::revoke_token, Nothing,
         "Revoke a join token"),
 
+    api!(GET "/alarms", Viewer, servers::alarms, Page(schema::<quorate_rest::Alarm>),
+        "List the alarms about the servers themselves, critical ones first")
+        .query(&[LIMIT, CURSOR]),
+    api!(GET "/review", Admin, restore_review::get, Json(schema::<quorate_rest::RestoreReview>),
+        "List what an admin must check after a restore of the server"),
+    api!(POST "/review/accept", Admin, restore_review::accept, Nothing,
+        "End the suspension of a restored server"),
     api!(GET "/servers", Viewer, servers::list, Json(schema::<Servers>),
         "List the servers of this database, and the pools that they lead"),
     api!(PUT "/servers/{server}/drain", Admin, servers::drain, Nothing,
@@ -264,14 +297,45 @@ pub(super) const ROUTES: &[Route] = &[
     api!(DELETE "/servers/{server}/drain", Admin, servers::end_drain, Nothing,
         "Let a drained server lead again"),
 
+    route("POST", "/api/v1/logins", Action::LogIn, Json(schema::<Login>),
+        "Get the code of a secret, which becomes a token once a person confirms that code")
+        .input(Input::Json(schema::<NewLogin>)),
+    api!(DELETE "/me/login", Viewer, people::log_out, Nothing, "End the caller's login"),
+    api!(GET "/people", Admin, people::list, Page(schema::<Person>),
+        "List the people who have used single sign-on")
+        .query(&[LIMIT, CURSOR]),
+    api!(DELETE "/people/{person}/logins", Admin, people::end_logins, Nothing,
+        "End all logins of a person by single sign-on"),
+
     api!(GET "/tokens", Admin, token_admin::list, Page(schema::<Token>), "List the tokens")
         .query(&[LIMIT, CURSOR]),
     api!(POST "/tokens", Admin, token_admin::create, Created(schema::<Token>), "Create a token")
         .input(Input::Json(schema::<NewToken>)),
     api!(DELETE "/tokens/{token}", Admin, token_admin::revoke, Nothing, "Revoke a token"),
+    api!(POST "/tokens/{token}/revoke", Admin, token_work::revoke, Json(schema::<TokenWork>),
+        "Revoke a token, and list its schedules and unfinished tasks")
+        .query(&[("pause", Kind::Switch, "Also pause those schedules, and stop those tasks")]),
+    api!(GET "/tokens/{token}/work", Admin, token_work::list, Json(schema::<TokenWork>),
+        "List the schedules and unfinished tasks of a person or a token, even a revoked one"),
+    api!(POST "/tokens/{token}/pause", Admin, token_work::pause, Json(schema::<TokenWork>),
+        "Pause the schedules and stop the tasks of a person or a token, even a revoked one"),
     api!(GET "/audit", Admin, audit::list, Page(schema::<AuditEntry>),
         "Read the audit log, oldest first")
-        .query(&[LIMIT, CURSOR, ("tail", Kind::Switch, "Begin at the last page")]),
+        .query(&[
+            LIMIT, CURSOR, ON_CLUSTER,
+            ("tail", Kind::Switch, "Begin at the last page"),
+            ("newest_first", Kind::Switch, "Read backwards"),
+            ("by", Kind::Text, "Only those of this token or person"),
+            ("kind", Kind::Text, "Only events whose name begins with this"),
+            ("text", Kind::Text, "Only those that contain this, in any case"),
+            ("since", Kind::Text, "Only those since this time in UTC, or this age"),
+            ("until", Kind::Text, "Only those before this time in UTC, or this age"),
+        ]),
+    api!(GET "/audit/archive", Admin, audit::archive_head, Json(schema::<ArchiveHead>),
+        "Get the last archived entry of the audit log"),
+    api!(POST "/audit/archive", Admin, audit::archive, Json(schema::<ArchiveHead>),
+        "Remove the entries that you have saved from the audit log")
+        .input(Input::Json(schema::<NewArchive>)),
     api!(GET "/audit/state", Admin, audit::check_state, Json(schema::<StateCheck>),
         "Compare the server's state with the audit log"),
     api!(GET "/events", Viewer, audit::events, EVENTS, "Follow the events of all clusters")

@@ -1,10 +1,27 @@
 //! Routes for the servers of a database, and their pools.
 use super::call::Call;
-use crate::{http::reply::Reply, json::servers_json, problem::Problem};
+use crate::{
+    http::reply::Reply,
+    json::{alarms_json, servers_json},
+    problem::Problem,
+    store::digest::sha256_hex,
+};
 use quorate_fleet::{Record, Refusal};
+use quorate_rest::Alarm;
+use std::collections::BTreeMap;
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&servers_json(&call.state, &call.token)))
+}
+
+pub(super) async fn alarms(call: Call) -> Result<Reply, Problem> {
+    // A cursor must stay valid while other alarms come and go.
+    let with_cursor = |alarm: Alarm| {
+        let digest = sha256_hex(format!("{:?} {}", alarm.server, alarm.subject).as_bytes());
+        (format!("{}.{}.{digest:.16}", alarm.severity, alarm.kind), alarm)
+    };
+    let all = alarms_json(&call.state, &call.token).into_iter().map(with_cursor);
+    Ok(call.query.page_by_name(BTreeMap::from_iter(all).iter(), Alarm::clone))
 }
 
 async fn set_drained(call: Call, is_drained: bool) -> Result<Reply, Problem> {

@@ -1,6 +1,7 @@
 //! Keeps open pages current. A feed renders one page for all users with equal rights, and each of
 //! their streams sends only what has changed.
 use super::{
+    alarm_banner::with_alarms,
     assets,
     layout::problem_page,
     login::User,
@@ -142,7 +143,7 @@ async fn render(renderings: &Semaphore, route: &PageRoute, context: &PageContext
     });
     let rendered =
         rendered.await.unwrap_or_else(|_| Err(Problem::storage("reading takes too long")));
-    rendered.unwrap_or_else(|problem| problem_page(&problem))
+    with_alarms(rendered.unwrap_or_else(|problem| problem_page(&problem)), context)
 }
 
 async fn render_frames(

@@ -1,5 +1,5 @@
 //! Accepts connections, and passes their requests to a handler.
-use super::{reply::Reply, tls::Tls, write_timeout::WriteTimeout};
+use super::{proxies::Proxies, reply::Reply, tls::Tls, write_timeout::WriteTimeout};
 use crate::{live::lock, problem::Problem, store::digest::sha256_hex};
 use hyper::{Request, body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -27,13 +27,17 @@ const MAX_CONNECTIONS_PER_PEER: usize = 512;
 /// The time limit of a TLS handshake, of a request's head, and of an idle connection.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The time limit of a proxy's idle connection. A proxy must close first, or a request can meet a
+/// closing connection. Common balancers wait for 60 to 600 s.
+const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(620);
+
 /// The size limit of a request's head.
 const MAX_HEAD_BYTES: usize = 64 << 10;
 
 /// The pause after a failed `accept`, which usually means that no descriptor is free.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// The other end of a connection.
+/// The client of a request.
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
@@ -53,10 +57,9 @@ type Counts = Arc<Mutex<HashMap<IpAddr, usize>>>;
 struct Slot(Counts, IpAddr);
 
 impl Slot {
-    fn take(counts: &Counts, address: IpAddr) -> Option<Self> {
+    fn take(counts: &Counts, address: IpAddr, limit: usize) -> Option<Self> {
         let mut all = lock(counts);
-        let count =
-            Some(all.entry(address).or_default()).filter(|it| **it < MAX_CONNECTIONS_PER_PEER)?;
+        let count = Some(all.entry(address).or_default()).filter(|it| **it < limit)?;
         *count += 1;
         Some(Self(counts.clone(), address))
     }
@@ -72,19 +75,29 @@ impl Drop for Slot {
     }
 }
 
+/// A socket, and all that its connections need.
+pub(crate) struct Listener {
+    pub(crate) socket: TcpListener,
+    pub(crate) tls: Option<Arc<Tls>>,
+    pub(crate) proxies: Proxies,
+    pub(crate) handler: Arc<dyn Handler>,
+}
+
 /// Serves until it is dropped, which closes all connections.
-pub(crate) async fn run(socket: TcpListener, tls: Option<Arc<Tls>>, handler: Arc<dyn Handler>) {
+pub(crate) async fn run(listener: Arc<Listener>) {
     let (counts, mut connections) = (Counts::default(), JoinSet::new());
     loop {
-        let Ok((stream, from)) = socket.accept().await else {
+        let Ok((stream, from)) = listener.socket.accept().await else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
         while connections.try_join_next().is_some() {}
+        let is_trusted = listener.proxies.trusts(from.ip());
+        let limit = if is_trusted { MAX_CONNECTIONS } else { MAX_CONNECTIONS_PER_PEER };
         if connections.len() < MAX_CONNECTIONS
-            && let Some(slot) = Slot::take(&counts, from.ip())
+            && let Some(slot) = Slot::take(&counts, from.ip(), limit)
         {
-            connections.spawn(serve(stream, slot, tls.clone(), handler.clone()));
+            connections.spawn(serve(stream, slot, listener.clone()));
         }
     }
 }
@@ -93,12 +106,12 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-async fn serve(stream: TcpStream, slot: Slot, tls: Option<Arc<Tls>>, handler: Arc<dyn Handler>) {
+async fn serve(stream: TcpStream, slot: Slot, listener: Arc<Listener>) {
     // Without it, events are only delayed.
     let _ = stream.set_nodelay(true);
     let (stream, mut peer) =
         (WriteTimeout::new(stream), Peer { address: slot.1, certificate: None });
-    let stream: Box<dyn Stream> = match tls {
+    let stream: Box<dyn Stream> = match &listener.tls {
         None => Box::new(stream),
         Some(tls) => {
             let handshake = Box::pin(timeout(HEAD_TIMEOUT, tls.acceptor().accept(stream)));
@@ -108,16 +121,20 @@ async fn serve(stream: TcpStream, slot: Slot, tls: Option<Arc<Tls>>, handler: Ar
             Box::new(stream)
         }
     };
-    let service = service_fn(move |request| {
+    // hyper has one timer for an idle connection and for the head that follows.
+    let idle = if listener.proxies.is_proxy(slot.1) { PROXY_IDLE_TIMEOUT } else { HEAD_TIMEOUT };
+    let service = service_fn(move |request: Request<Incoming>| {
+        let address = listener.proxies.client(peer.address, request.headers());
+        let client = Peer { address, ..peer.clone() };
         // A task of its own: it finishes if the client goes away, and a panic ends only it.
-        let answer = tokio::spawn(handler.clone().handle(request, peer.clone()));
+        let answer = tokio::spawn(listener.handler.clone().handle(request, client));
         async {
             let reply = answer.await.unwrap_or_else(|_| Problem::internal().into());
             Ok::<_, Infallible>(reply.into_response())
         }
     });
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT).max_buf_size(MAX_HEAD_BYTES);
+    builder.timer(TokioTimer::new()).header_read_timeout(idle).max_buf_size(MAX_HEAD_BYTES);
     if let Err(error) = builder.serve_connection(TokioIo::new(stream), service).await {
         tracing::debug!(peer = %slot.1, %error, "connection ended");
     }

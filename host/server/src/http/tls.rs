@@ -17,11 +17,20 @@ use std::{
 };
 use tokio_rustls::TlsAcceptor;
 
+/// A file, its certificates, and `true` if they are a chain and not a list of CAs.
+type CertificateFile = (PathBuf, Vec<CertificateDer<'static>>, bool);
+
+/// The contents of the files, as they were last read.
+struct LoadedFiles {
+    config: Arc<ServerConfig>,
+    certificates: Vec<CertificateFile>,
+}
+
 pub(crate) struct Tls {
     files: TlsFiles,
     client_ca: Option<PathBuf>,
     is_own: bool,
-    config: Mutex<Arc<ServerConfig>>,
+    loaded: Mutex<LoadedFiles>,
 }
 
 /// Reads a PEM file, without the byte order mark of some editors.
@@ -30,14 +39,15 @@ fn read_pem(path: &Path) -> Result<Vec<u8>, EngineError> {
     Ok(bytes.strip_prefix(b"\xef\xbb\xbf").map(<[u8]>::to_vec).unwrap_or(bytes))
 }
 
-fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, EngineError> {
+pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, EngineError> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read_pem(path)?).collect();
     let found = found.ok().filter(|all| !all.is_empty());
     found.ok_or_else(|| file_error(path, "expected a certificate in PEM format"))
 }
 
-fn load(files: &TlsFiles, client_ca: Option<&Path>) -> Result<Arc<ServerConfig>, EngineError> {
+fn load(files: &TlsFiles, client_ca: Option<&Path>) -> Result<LoadedFiles, EngineError> {
     let chain = read_certificates(&files.certificate)?;
+    let mut certificates = vec![(files.certificate.clone(), chain.clone(), true)];
     // The parser's error may quote the file.
     let key = PrivateKeyDer::from_pem_slice(&read_pem(&files.key)?).map_err(|_| {
         file_error(&files.key, "expected a private key in PEM format, not encrypted")
@@ -49,7 +59,9 @@ fn load(files: &TlsFiles, client_ca: Option<&Path>) -> Result<Arc<ServerConfig>,
         None => builder.with_no_client_auth(),
         Some(path) => {
             let mut roots = RootCertStore::empty();
-            for certificate in read_certificates(path)? {
+            let authorities = read_certificates(path)?;
+            certificates.push((path.into(), authorities.clone(), false));
+            for certificate in authorities {
                 roots.add(certificate).map_err(|error| file_error(path, error))?;
             }
             // A client without a certificate can still send a token.
@@ -62,7 +74,7 @@ fn load(files: &TlsFiles, client_ca: Option<&Path>) -> Result<Arc<ServerConfig>,
         file_error(&files.key, error).hint("check that the key belongs to the first certificate")
     })?;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
-    Ok(Arc::new(config))
+    Ok(LoadedFiles { config: Arc::new(config), certificates })
 }
 
 /// Makes a self-signed certificate for this machine's names and the address that it listens on.
@@ -101,21 +113,26 @@ impl Tls {
                 files
             }
         };
-        let config = Mutex::new(load(&files, client_ca.as_deref())?);
-        Ok(Some(Self { files, client_ca, is_own: options.tls.is_none(), config }))
+        let loaded = Mutex::new(load(&files, client_ca.as_deref())?);
+        Ok(Some(Self { files, client_ca, is_own: options.tls.is_none(), loaded }))
     }
 
     pub(crate) fn own_certificate(&self) -> Option<&Path> {
         self.is_own.then_some(&self.files.certificate)
     }
 
+    /// Returns the certificates that are in use.
+    pub(crate) fn certificates(&self) -> Vec<CertificateFile> {
+        lock(&self.loaded).certificates.clone()
+    }
+
     /// Reads the files again, for new connections.
     pub(crate) fn reload(&self) -> Result<(), EngineError> {
-        *lock(&self.config) = load(&self.files, self.client_ca.as_deref())?;
+        *lock(&self.loaded) = load(&self.files, self.client_ca.as_deref())?;
         Ok(())
     }
 
     pub(super) fn acceptor(&self) -> TlsAcceptor {
-        lock(&self.config).clone().into()
+        lock(&self.loaded).config.clone().into()
     }
 }

@@ -2,7 +2,11 @@
 //!
 //! A cluster without a rule is never read. One with a rule about nodes is read only while its
 //! probes have raised an alarm, and its seed lists once an hour and after its ring changes.
-use crate::{requests::clients::ServerClient, state::State};
+use crate::{
+    requests::clients::ServerClient,
+    state::State,
+    supervisor::{begin_round, note_panic},
+};
 use quorate_contract::Manifest;
 use quorate_engine::{EngineError, collect_evidence};
 use quorate_fleet::{Cluster, ClusterNode, FaultTimes, Fleet, Task};
@@ -180,9 +184,13 @@ pub(crate) async fn run(state: Arc<State>) {
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut monitor = Monitor { state, watches: HashMap::new(), readings: JoinSet::new() };
     loop {
+        begin_round(MAX_TICK);
         tokio::select! {
             _ = ticks.tick() => {}
             Some(ended) = monitor.readings.join_next_with_id() => {
+                if ended.as_ref().is_err_and(|error| error.is_panic()) {
+                    note_panic();
+                }
                 let id = ended.as_ref().map_or_else(|panic| panic.id(), |(id, _)| *id);
                 let watch = monitor.watches.values_mut().find(|watch| watch.reading == Some(id));
                 // Without its watch, the server has lost the cluster since the reading began.
@@ -201,6 +209,7 @@ impl Monitor {
         let (fleet, instance) = (self.state.fleet(), self.state.limits.instance);
         let is_watched = |cluster: &&Cluster| {
             cluster.spec.settings.contains_key(HEAL_SETTING)
+                && cluster.life.is_ready()
                 && fleet.leads(instance, &cluster.pool())
         };
         self.watches.retain(|name, _| fleet.clusters.get(name).filter(is_watched).is_some());

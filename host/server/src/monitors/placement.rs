@@ -1,5 +1,5 @@
 //! Records the racks of the clusters whose machines check in, so that any server can answer them.
-use crate::state::State;
+use crate::{state::State, supervisor::begin_round};
 use quorate_fleet::{CheckInRecord, Placement, Record};
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -9,6 +9,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 pub(crate) async fn run(state: Arc<State>) {
     let mut placed = HashMap::new();
     loop {
+        begin_round(MAX_PAUSE);
         record_placements(&state, &mut placed).await;
         tokio::time::sleep(MAX_PAUSE.min(state.options.probe_interval / 3)).await;
     }

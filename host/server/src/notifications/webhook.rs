@@ -1,11 +1,13 @@
 //! Posts events to a webhook, in order and at least once, signed as Standard Webhooks specifies.
 use crate::{
+    alarms::AlarmKind,
     files::directories::file_error,
     json::{Audience, Event},
+    live::lock,
     options::WebhookFiles,
     problem::Problem,
     state::State,
-    store::{Entry, EntryBody},
+    store::{DELIVERY_WINDOW_MS, Entry, EntryBody},
 };
 use data_encoding::BASE64;
 use quorate_engine::EngineError;
@@ -14,13 +16,19 @@ use quorate_rest as rest;
 use quorate_sql::sql;
 use ring::hmac;
 use serde_json::json;
-use std::{fs::File, io::Read, path::Path, sync::Arc, time::Duration};
-
-/// The time after an event for which its delivery is tried.
-const DELIVERY_WINDOW_MS: u64 = 86_400_000;
+use std::{
+    fs::File,
+    io::Read,
+    path::Path,
+    sync::{Arc, Mutex},
+    time::{Duration, Instant},
+};
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(300);
+
+/// Failures raise an alarm after this many probe intervals, which is two minutes.
+const INTERVALS_UNTIL_ALARM: u32 = 8;
 
 /// The length limits of a key, in bytes.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=1_024;
@@ -47,12 +55,15 @@ fn signature(key: &hmac::Key, id: &str, seconds: u64, body: &str) -> String {
     format!("v1,{}", BASE64.encode(tag.as_ref()))
 }
 
+#[derive(Clone)]
 pub(crate) struct Webhook {
-    state: Arc<State>,
+    pub(super) state: Arc<State>,
     /// The path of the file with its URL, which identifies it across restarts.
     name: String,
     receiver: WebhookReceiver,
     key: hmac::Key,
+    /// The time since which every post has failed.
+    failing_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Webhook {
@@ -68,7 +79,7 @@ impl Webhook {
         let insert = "INSERT INTO webhook (name, seq) VALUES ($1, $2) ON CONFLICT DO NOTHING";
         let head = state.head.borrow().seq;
         state.reader.query(sql!(insert, &name, head)).await?;
-        Ok(Self { state: state.clone(), name, receiver, key })
+        Ok(Self { state: state.clone(), name, receiver, key, failing_since: Arc::default() })
     }
 
     /// Runs until it is dropped.
@@ -121,6 +132,35 @@ impl Webhook {
         }
     }
 
+    /// Makes one try, without the database. Returns `false` after a failure, which it logs.
+    pub(super) async fn post(&self, what: &str, id: &str, payload: &str) -> bool {
+        let Self { state, name, .. } = self;
+        let seconds = state.now() / 1000;
+        let headers = [
+            ("webhook-signature", signature(&self.key, id, seconds, payload)),
+            ("webhook-timestamp", seconds.to_string()),
+            ("webhook-id", id.to_owned()),
+        ];
+        let (receiver, json) = (self.receiver.clone(), payload.to_owned());
+        let posted =
+            tokio::task::spawn_blocking(move || receiver.post_with_headers(&json, &headers));
+        let posted = posted.await.unwrap_or_else(|panic| Err(panic.to_string()));
+        let mut failing_since = lock(&self.failing_since);
+        let Err(why) = posted else {
+            *failing_since = None;
+            state.set_alarm_of(AlarmKind::Webhook, name, None);
+            return true;
+        };
+        state.log(&format!("cannot post {what} to {name}: {why}"));
+        let patience = state.options.probe_interval * INTERVALS_UNTIL_ALARM;
+        if failing_since.get_or_insert_with(Instant::now).elapsed() >= patience {
+            // This webhook gets the alarm too, and those tries find out when it works again.
+            let text = format!("the webhook in {name} keeps failing: {why}; check its receiver");
+            state.set_alarm_of(AlarmKind::Webhook, name, Some(text));
+        }
+        false
+    }
+
     async fn deliver(&self, entry: &Entry, body: &EntryBody, event: Event) {
         let line = event.line(body);
         // Chat services show `text`, so it must stand alone.
@@ -129,19 +169,9 @@ impl Webhook {
         let (id, payload) = (format!("{}-{}", entry.seq, &entry.hash[..16]), payload.to_string());
         let mut pause = FIRST_PAUSE;
         while self.state.now() < body.at + DELIVERY_WINDOW_MS {
-            let seconds = self.state.now() / 1000;
-            let headers = [
-                ("webhook-signature", signature(&self.key, &id, seconds, &payload)),
-                ("webhook-timestamp", seconds.to_string()),
-                ("webhook-id", id.clone()),
-            ];
-            let (receiver, json) = (self.receiver.clone(), payload.clone());
-            let posted =
-                tokio::task::spawn_blocking(move || receiver.post_with_headers(&json, &headers));
-            let Err(why) = posted.await.unwrap_or_else(|panic| Err(panic.to_string())) else {
+            if self.post(&format!("event {}", entry.seq), &id, &payload).await {
                 return;
-            };
-            self.state.log(&format!("cannot post event {} to {}: {why}", entry.seq, self.name));
+            }
             tokio::time::sleep(pause).await;
             pause = MAX_PAUSE.min(2 * pause);
             // Another server may have become the sender. The caller then stores no position.

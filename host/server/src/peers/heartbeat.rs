@@ -4,7 +4,7 @@ use crate::{
     live::lock,
     problem::Problem,
     state::State,
-    store::{Head, database_marker::DatabaseMarker, postgres_schema::VERSION},
+    store::{Head, database_marker::DatabaseMarker, schema::VERSION},
 };
 use quorate_engine::EngineError;
 use quorate_fleet::Instance;
@@ -35,12 +35,15 @@ const READ_ALL: &str = "
 /// Returns `false` if the row could not be taken: another running server has this one's name, or
 /// the schema has become newer.
 async fn beat(state: &State, own: &Membership, database: &Postgres) -> Result<bool, Problem> {
+    let alarms = state.alarms.current().into_values().filter(|it| !it.kind.is_fleet_wide());
     let report = ServerReport {
         url: state.url.clone(),
         version: state.options.version.clone(),
         pools: own.options.pools.clone(),
+        makes_backups: state.options.backups.is_some(),
         is_leaving: own.is_leaving.load(Ordering::Relaxed),
         problems: lock(&own.problems).clone(),
+        alarms: alarms.map(|alarm| alarm.to_json(&own.name)).collect(),
     };
     let report = serde_json::to_string(&report).map_err(Problem::storage)?;
     // Read first: each of these leaders had a heartbeat before the query below.

@@ -21,8 +21,12 @@ pub(crate) struct ServerReport {
     pub(crate) pools: BTreeSet<String>,
     /// It is shutting down, and takes no pool.
     pub(crate) is_leaving: bool,
+    /// It has a schedule for backups of the server.
+    pub(crate) makes_backups: bool,
     /// The secrets and plugins that it lacks for those pools.
     pub(crate) problems: Vec<String>,
+    /// The alarms that the other servers do not raise themselves.
+    pub(crate) alarms: Vec<quorate_rest::Alarm>,
 }
 
 /// A server's last heartbeat.

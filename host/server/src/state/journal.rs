@@ -38,6 +38,22 @@ impl From<SqlError> for CommitError {
     }
 }
 
+/// Measures the time for which the writer's lock is held, until it is dropped.
+struct WriteTimer<'a>(&'a State);
+
+impl<'a> WriteTimer<'a> {
+    fn start(state: &'a State) -> Self {
+        lock(&state.stall).writing_since = Some(Instant::now());
+        Self(state)
+    }
+}
+
+impl Drop for WriteTimer<'_> {
+    fn drop(&mut self) {
+        lock(&self.0.stall).writing_since = None;
+    }
+}
+
 fn head_of((entry, body): &(Entry, EntryBody)) -> Head {
     Head { seq: entry.seq, hash: entry.hash.clone(), at: body.at }
 }
@@ -48,7 +64,11 @@ impl State {
         work: impl FnOnce(&Self, &mut Writer) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
         let state = self.clone();
-        let done = tokio::task::spawn_blocking(move || work(&state, &mut lock(&state.writer)));
+        let done = tokio::task::spawn_blocking(move || {
+            let mut writer = lock(&state.writer);
+            let _timer = WriteTimer::start(&state);
+            work(&state, &mut writer)
+        });
         done.await.map_err(|_| Problem::internal())?
     }
 
@@ -193,8 +213,11 @@ impl State {
     ) -> Result<(), Problem> {
         let (older, fleet) = Writer::open(database, Some(&self.options.version))?;
         let now = self.now();
-        let records = fleet.roll_back(writer.head.seq, writer.head.at);
-        if records.is_empty() {
+        let mut records = fleet.roll_back(writer.head.seq, writer.head.at);
+        if writer.head.is_in(database)? {
+            records.clear();
+            self.log("read the journal again: entries were archived before this server saw them");
+        } else if records.is_empty() {
             self.log("the database was rolled back; another server has stopped the tasks");
         }
         let tasks = fleet.tasks_after(&records, now);
@@ -225,6 +248,11 @@ impl State {
         writer.head = head_of(last);
         let mut fleet = self.fleet.write().unwrap_or_else(PoisonError::into_inner);
         entries.iter().for_each(|(_, body)| fleet.apply(&body.record, body.at));
+        for (_, body) in &entries {
+            if let Record::ClockJumped(jump) = &body.record {
+                self.clock.set(jump.to);
+            }
+        }
         drop(fleet);
         self.publish(writer, entries);
     }
@@ -280,6 +308,26 @@ impl State {
         // After a failure too, so that no caller repeats a long wait.
         *followed = Some(if result.is_ok() { began } else { Instant::now() });
         result.inspect_err(|problem| self.set_stalled(Some(problem)))
+    }
+
+    /// Tries a write while SQLite is stalled, because a balancer sends none to a server that is not
+    /// ready. The row is an expired answer, so it adds no record, and a leftover is removed later.
+    pub(crate) async fn probe_stalled_journal(self: &Arc<Self>) {
+        if self.is_shared() || self.stall().is_none() {
+            return;
+        }
+        let probe = self.with_writer(|state, _| {
+            let insert = "INSERT OR REPLACE INTO reply (token, key, request, at, status, body)
+                          VALUES ('', '', '', 0, 0, hex(randomblob(32768)))";
+            let written: Result<Rows, Problem> = state.database.with(|database| {
+                database.query(sql!(insert))?;
+                Ok(database.query(sql!("DELETE FROM reply WHERE token = '' AND key = ''"))?)
+            });
+            state.set_stalled(written.as_ref().err());
+            Ok(())
+        });
+        // After a panic, the stall remains.
+        let _ = probe.await;
     }
 
     /// Returns a copy of the fleet, with the number of the last entry that it has.

@@ -2,6 +2,7 @@
 //! generated from the route table, so a new route fails here until it has a row in `RULES`.
 use super::{
     client::{Answer, Client, command, merged, text, wait_for, yearly},
+    templates::{add_template, creation, template_body},
     test_server::TestServer,
 };
 use Allowed::{Admins, Everybody, Machines, Operators, OperatorsInScope, Viewers, ViewersInScope};
@@ -31,6 +32,9 @@ enum Allowed {
 const RULES: &[(&str, Allowed, u16)] = &[
     ("GET /livez", Everybody, 200),
     ("GET /readyz", Everybody, 200),
+    ("HEAD /livez", Everybody, 200),
+    ("HEAD /readyz", Everybody, 200),
+    ("GET alarms", Viewers, 200),
     ("GET openapi.json", Everybody, 200),
     ("GET /metrics", Viewers, 200),
     ("GET me", Viewers, 200),
@@ -38,12 +42,20 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("GET plugins", Viewers, 200),
     ("GET events", Viewers, 200),
     ("PUT blobs/{digest}", Operators, 204),
+    ("GET templates", Viewers, 200),
+    ("GET templates/{template}", ViewersInScope, 200),
+    ("PUT templates/{template}", Admins, 201),
+    ("DELETE templates/{template}", Admins, 204),
+    ("POST templates/{template}/plan", OperatorsInScope, 200),
+    ("POST templates/{template}/clusters", OperatorsInScope, 202),
     ("GET clusters", Viewers, 200),
     ("GET clusters/{cluster}", ViewersInScope, 200),
     ("PUT clusters/{cluster}", Admins, 201),
     ("DELETE clusters/{cluster}", Admins, 204),
     ("GET clusters/{cluster}/health", ViewersInScope, 200),
     ("GET clusters/{cluster}/coverage", ViewersInScope, 200),
+    // The cluster has no store.
+    ("GET clusters/{cluster}/backups", ViewersInScope, 409),
     ("GET clusters/{cluster}/repairs", ViewersInScope, 200),
     ("GET clusters/{cluster}/topology", ViewersInScope, 200),
     ("GET clusters/{cluster}/checkup", ViewersInScope, 200),
@@ -92,11 +104,25 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("GET join-tokens", Admins, 200),
     ("POST join-tokens", Admins, 201),
     ("DELETE join-tokens/{token}", Admins, 204),
+    // This server has no single sign-on.
+    ("POST logins", Everybody, 409),
+    ("DELETE me/login", Viewers, 409),
+    ("GET people", Admins, 200),
+    ("DELETE people/{person}/logins", Admins, 404),
     ("GET tokens", Admins, 200),
     ("POST tokens", Admins, 201),
     ("DELETE tokens/{token}", Admins, 204),
     ("GET audit", Admins, 200),
     ("GET audit/state", Admins, 200),
+    ("GET audit/archive", Admins, 200),
+    // No entry has that hash.
+    ("POST audit/archive", Admins, 409),
+    ("POST tokens/{token}/revoke", Admins, 200),
+    ("GET tokens/{token}/work", Admins, 200),
+    ("POST tokens/{token}/pause", Admins, 200),
+    ("GET review", Admins, 200),
+    // Nothing was restored.
+    ("POST review/accept", Admins, 409),
     ("GET servers", Viewers, 200),
     // A lone server cannot hand over.
     ("PUT servers/{server}/drain", Admins, 409),
@@ -197,6 +223,7 @@ impl Objects {
         // Its second data center has no seed, which gives a finding.
         server.add_simulated_cluster("faulty", 2, labels);
         admin.add_schedule("yearly", "idle");
+        add_template(&server);
         let finished_task = admin.submit("prod", command("status"));
         admin.finish(&finished_task, "done");
         let author = admin.create_token("author", "operator", json!({}));
@@ -237,7 +264,14 @@ impl Objects {
             "POST tasks/{task}/instructions" => json!({ "instruction": "cancel" }),
             "PUT schedules/{schedule}" => yearly("idle", command("status")),
             "POST findings/{finding}/decision" => json!({ "decision": "decline" }),
+            "POST audit/archive" => json!({ "seq": 1, "hash": sha256_hex(b"") }),
             "POST check-ins" => machine_report(),
+            "PUT templates/{template}" => template_body(),
+            "POST templates/{template}/plan" => creation(new_name),
+            "POST templates/{template}/clusters" => {
+                let later = json!({ "between": ["2090-01-07 UTC"] });
+                json!({ "request": merged(&creation(new_name), later) })
+            }
             "POST join-tokens" => {
                 json!({ "name": new_name, "cluster": "prod", "data_center": "dc1" })
             }
@@ -256,7 +290,11 @@ impl Objects {
             "DELETE schedules/{schedule}" | "POST schedules/{schedule}/run" => {
                 admin.add_schedule(name, "idle")
             }
-            "DELETE tokens/{token}" => drop(create("POST tokens")),
+            _ if route.contains(" tokens/{token}") => drop(create("POST tokens")),
+            "PUT templates/{template}" => {}
+            "DELETE templates/{template}" => {
+                admin.send(&format!("PUT templates/{name}"), &template_body()).expect(201);
+            }
             "DELETE join-tokens/{token}" => drop(create("POST join-tokens")),
             "DELETE check-ins/{machine}" => {
                 let key = format!("qrm_{}", sha256_hex(name.as_bytes()));
@@ -289,7 +327,9 @@ impl Objects {
         let fill = |part: &str| match (part, target.take_if(|_| part.starts_with('{'))) {
             (_, Some(name)) => name,
             ("{cluster}", _) => "prod".into(),
+            ("{template}", _) => "small".into(),
             ("{schedule}", _) => "yearly".into(),
+            ("{person}", _) => "ann".into(),
             ("{task}", _) => self.finished_task.clone(),
             ("{node}", _) => self.node.clone(),
             ("{finding}", _) => self.open_finding(),

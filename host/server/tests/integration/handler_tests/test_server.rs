@@ -58,8 +58,10 @@ struct ServerThread {
 impl ServerThread {
     fn spawn(home: Home, options: ServerOptions) -> Self {
         let ((stop, stopped), (sender, started)) = (oneshot::channel(), mpsc::channel());
+        let clock = super::test_clock::TestClock::current();
         let serve = async move || {
-            let session = open_session(home, &options);
+            let mut session = open_session(home, &options);
+            session.clock = clock;
             let server = Server::start(session, options).await.unwrap();
             sender.send((server.url(), Handle::current())).unwrap();
             if stopped.await.is_ok() {
@@ -119,18 +121,21 @@ impl TestServer {
     }
 
     /// Starts a server without clusters.
-    pub(super) fn empty(configure: fn(&mut ServerOptions)) -> Self {
+    pub(super) fn empty(configure: impl FnOnce(&mut ServerOptions)) -> Self {
         let mut options = ServerOptions {
             shared: shared_options(),
             listen: (Ipv4Addr::LOCALHOST, 0).into(),
             tls: None,
             client_ca: None,
             behind_proxy: false,
+            trusted_proxies: Vec::new(),
             max_running: 64,
             rate_limit: 100_000,
             probe_interval: Duration::from_secs(15),
             keep_jobs: Duration::from_secs(86_400),
+            backups: None,
             webhooks: Vec::new(),
+            sign_on: None,
             reset_admin_token: false,
             version: "test".into(),
             commands: Arc::new(bundled_manifests),
@@ -257,6 +262,30 @@ impl TestServer {
         wait_for("the home's lock", || File::open(&directory).unwrap().try_lock().is_ok());
         self.running = Some(ServerThread::spawn(self.home.clone(), self.options.clone()));
         self.admin()
+    }
+
+    /// Returns the place of the server's state, for a backup or a restore.
+    pub(super) fn site(&self) -> quorate_server::ServerSite {
+        quorate_server::ServerSite {
+            home: self.home.clone(),
+            database: self.options.shared.as_ref().map(|shared| shared.database.clone()),
+            version: "test".into(),
+            now: std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64,
+        }
+    }
+
+    /// Ends the server, and gives it an empty home directory and database.
+    pub(super) fn wipe(&mut self) {
+        self.abort();
+        fs::remove_dir_all(self.home.root()).unwrap();
+        self.home = Home::open(&self.path("home")).unwrap();
+        symlink(shared_cache(), self.home.cache()).unwrap();
+        self.options.shared = shared_options();
+    }
+
+    pub(super) fn restart_with_backups(&mut self, schedule: quorate_server::BackupSchedule) {
+        self.options.backups = Some(schedule);
+        self.restart();
     }
 
     /// Returns all that a request can change.

@@ -1,0 +1,76 @@
+//! Finds the tasks that have waited for hours, although nobody planned that.
+use crate::{
+    fleet::{Fleet, Limits},
+    queue::{Verdict, WaitReason},
+    task::Task,
+};
+use std::collections::BTreeMap;
+
+const MIN_AGE_MS: u64 = 4 * 3_600_000;
+
+/// The time for which an old task must have waited. Its window may have opened only now.
+const MIN_WAIT_MS: u64 = 600_000;
+
+/// The longest gap within one wait. A task runs for a moment at each try.
+const MAX_GAP_MS: u64 = 120_000;
+
+struct Wait {
+    first_seen: u64,
+    last_seen: u64,
+    reason: &'static str,
+}
+
+/// The waits of old tasks, by task. No record says when a wait began.
+#[derive(Default)]
+pub struct LongWaits(BTreeMap<String, Wait>);
+
+fn unplanned_reason(verdict: &Verdict<'_>) -> Option<&'static str> {
+    match verdict {
+        Verdict::Wait(WaitReason::Suspended(_) | WaitReason::Window(_) | WaitReason::Canary(_))
+        | Verdict::Run
+        | Verdict::Park(_)
+        | Verdict::Blocked => None,
+        Verdict::Wait(reason) => Some(reason.kind()),
+        // With room, it would have begun.
+        Verdict::Start => Some(WaitReason::ServerBusy.kind()),
+    }
+}
+
+/// Returns an alarm's subject and text. A busy server has one alarm for all clusters.
+fn describe(Task { id, cluster, .. }: &Task, reason: &str) -> (String, String) {
+    let fault = format!("task {id} of {cluster} is over 4 hours old and still waits ({reason})");
+    match reason == WaitReason::ServerBusy.kind() {
+        true => (String::new(), format!("{fault}; see `quorate queue`, or raise --max-running")),
+        false => (cluster.clone(), format!("{fault}; see `quorate queue -c {cluster}`")),
+    }
+}
+
+impl LongWaits {
+    /// Looks at the queues. Returns the subject and the text of an alarm for each cluster whose
+    /// tasks wait too long. Call it at least every minute.
+    pub fn update(&mut self, fleet: &Fleet, now: u64, limits: &Limits) -> Vec<(String, String)> {
+        self.0.retain(|id, wait| {
+            fleet.tasks.contains_key(id) && now.abs_diff(wait.last_seen) <= MAX_GAP_MS
+        });
+        // A pool without a leader has an alarm of its own.
+        let is_led = |task: &Task| {
+            let pool = fleet.clusters.get(&task.cluster).map(|cluster| cluster.pool());
+            limits.instance.is_none() || pool.is_some_and(|pool| fleet.leader(&pool).is_some())
+        };
+        let mut alarms = BTreeMap::new();
+        for (task, verdict) in fleet.all_queues(now) {
+            let counts = task.created_at + MIN_AGE_MS <= now && is_led(task);
+            if let Some(reason) = unplanned_reason(&verdict).filter(|_| counts) {
+                let first_seen = self.0.get(&task.id).map_or(now, |wait| wait.first_seen);
+                self.0.insert(task.id.clone(), Wait { first_seen, last_seen: now, reason });
+            }
+            if let Some(wait) = self.0.get(&task.id)
+                && wait.first_seen + MIN_WAIT_MS <= wait.last_seen
+            {
+                let (subject, text) = describe(task, wait.reason);
+                alarms.entry(subject).or_insert(text);
+            }
+        }
+        alarms.into_iter().collect()
+    }
+}
