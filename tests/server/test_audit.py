@@ -93,6 +93,9 @@ def test_upgrade_waits_for_an_older_server_and_then_shuts_it_out(ground: Ground)
     before = sql(state)
     # In a pool of its own, it leaves the sample's cluster alone.
     server = ground.server_in(ground.directory, *ground.postgres.options(ground.database), "--pool", "own")
+    missing = str(ground.directory / "missing")
+    refused = server.run("serve", *server.options, "--webhook-url-file", missing, "--webhook-secret-file", missing)
+    assert refused.returncode != 0 and f"cannot use {missing}" in refused.stderr, refused
     try:
         start_waiting()
         assert server.stop() == 0

@@ -8,5 +8,6 @@ pub(crate) mod options;
 mod postgres_dump;
 mod rclone;
 pub(crate) mod restore;
+pub(crate) mod review;
 pub(crate) mod scheduled;
 mod workspace;

@@ -4,6 +4,7 @@
 use crate::{
     files::directories::Directories,
     http::tls::Tls,
+    notifications::webhook,
     options::ServerOptions,
     store::{
         Database,
@@ -31,6 +32,8 @@ pub async fn wait_for_older_servers(
     home: &Home,
     options: &ServerOptions,
 ) -> Result<(), EngineError> {
+    // The start reads these only after the migration, when no older server could run any more.
+    options.webhooks.iter().try_for_each(|files| webhook::read_files(files).map(drop))?;
     let Some(shared) = &options.shared else { return Ok(()) };
     let database = Database::Postgres(shared.database.clone());
     if running(database.clone()).await?.is_empty() {

@@ -72,6 +72,11 @@ fn review_text(review: &RestoreReview) -> String {
             ["TASK", "CLUSTER", "STATE", "COMMAND"],
             tasks.iter().map(|task| [&task.id, &task.cluster, &task.state, &task.line].map(cell)),
         ),
+        Some(
+            "Check `quorate cluster list` and `quorate cluster template list` too.\n\
+             A cluster that is listed as `creating` may be in use by now."
+                .into(),
+        ),
         Some("When all is right, run `quorate server review --accept`.".into()),
     ];
     Vec::from_iter(parts.into_iter().flatten()).join("\n\n")

@@ -42,7 +42,8 @@ impl TaskNumbers {
 
 /// Clusters, unfinished tasks, schedules and tokens. Ended tasks are only in the store.
 ///
-/// [`Record::Archived`] stores its JSON for good, so each new member needs a default.
+/// [`Record::Archived`] stores its JSON for good, so each new member needs a default, and a value
+/// in a golden sample. The test of that sees only members that are always serialized.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fleet {
     /// The clusters, by name.
@@ -72,7 +73,8 @@ pub struct Fleet {
     pub rolled_back_at: Option<u64>,
     #[serde(default)]
     pub(crate) restoration: Option<Restoration>,
-    /// The time of the first start of a server. It names the series of the server's backups.
+    /// The time of the first start since the state was created or restored. It names the series of
+    /// the server's backups, so a trial restore never deletes those of the real server.
     #[serde(default)]
     pub first_started_at: Option<u64>,
     /// The time of the latest start of a server.
@@ -93,6 +95,9 @@ pub struct Fleet {
     /// The latest time of a record, and the clock's jumps.
     #[serde(default)]
     pub clock: ClockHistory,
+    /// The suspensions that ran out while no server saw it, by cluster. The clock may be ahead.
+    #[serde(default)]
+    pub(crate) lapsed_suspensions: BTreeMap<String, crate::cluster::Suspension>,
     /// The number of the last archived entry of the journal; 0 if there is none.
     #[serde(default)]
     pub archived_until: u64,
@@ -249,6 +254,7 @@ impl Fleet {
             Record::ClusterRemoved { cluster } => {
                 self.clusters.remove(cluster);
                 self.deleted_clusters.remove(cluster);
+                self.lapsed_suspensions.remove(cluster);
                 self.healing.remove_cluster(cluster);
                 self.check_ins.remove_cluster(cluster);
             }
@@ -271,9 +277,7 @@ impl Fleet {
             Record::Suspended { cluster, suspension } => {
                 self.change_cluster(cluster, |it| it.suspension = Some(suspension.clone()));
             }
-            Record::SuspensionEnded { cluster } => {
-                self.change_cluster(cluster, |it| it.suspension = None);
-            }
+            Record::SuspensionEnded { cluster } => self.end_suspension(cluster, at),
             Record::HealthChanged { cluster, node, health } => {
                 if let Some(cluster) = self.clusters.get(cluster) {
                     self.healing.note_health(cluster, node, health, at);
@@ -337,7 +341,12 @@ impl Fleet {
             }
             Record::Restored { copied_at, reviewer } => {
                 self.logins = Logins::default();
+                self.first_started_at = None;
+                // The clock of the new machine may be ahead.
+                self.clock.note_start(at);
+                let creations = self.clusters.values().flat_map(|cluster| &cluster.life.creation);
                 self.restoration = Some(Restoration {
+                    creations: creations.map(|creation| creation.task.clone()).collect(),
                     copied_at: *copied_at,
                     restored_at: at,
                     tasks: self.tasks.keys().cloned().collect(),

@@ -77,6 +77,27 @@ impl Fleet {
         }
     }
 
+    /// Checks that the review stays possible without a token.
+    ///
+    /// # Errors
+    /// It is the only one that works before the review.
+    pub fn check_is_not_reviewer(&self, token: &str) -> Result<(), Refusal> {
+        if self.unreviewed_restore().is_none_or(|restore| restore.reviewer != token) {
+            return Ok(());
+        }
+        let message = format!("token {token} is new, and no other one can review the restore");
+        let hint = "revoke it after `quorate server review --accept`";
+        Err(Refusal::conflict("last-admin", message, hint))
+    }
+
+    /// Returns the risk of deleting a cluster that was half created in the backup. Such a deletion
+    /// checks for no clients, but the creation may have ended since.
+    pub(crate) fn restored_creation_risk(&self, cluster: &str) -> Option<String> {
+        let creation = self.clusters.get(cluster)?.life.creation.as_ref()?;
+        let risk = "deleting machines that may be in use since the server's backup";
+        self.restoration.as_ref()?.creations.contains(&creation.task).then(|| risk.into())
+    }
+
     /// Returns the record that ends the suspension after a restore.
     ///
     /// # Errors

@@ -10,6 +10,8 @@ pub struct Restoration {
     pub restored_at: u64,
     /// The ids of the tasks that were unfinished in the backup.
     pub tasks: Vec<String>,
+    /// The ids of the tasks whose clusters were half created in the backup, even failed ones.
+    pub(crate) creations: Vec<String>,
     /// The name of the only token that works before the review.
     pub(crate) reviewer: String,
     /// The number of the backup's newest task.

@@ -223,7 +223,11 @@ impl Fleet {
             flags.extend(options.steal_lease.iter().map(|job| format!("taking the lock of {job}")));
         }
         let weakenings = task.weakenings(self.cluster_for(caller, &task.cluster)?);
-        let passed = task.passed_limits(&options);
+        let mut passed = task.passed_limits(&options);
+        if self.check_history_is_known(task).is_err() {
+            // Its approval may have been used up or withdrawn since the backup.
+            passed.push("continuing after a restore of the server".into());
+        }
         let is_further_work = task.approval.is_none() && !passed.is_empty();
         // A cancellation has withdrawn the approval.
         if !weakenings.is_empty() && (is_cancelled || !passed.is_empty()) {

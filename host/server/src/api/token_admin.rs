@@ -116,6 +116,7 @@ pub(super) fn revocation(fleet: &Fleet, name: &str, now: u64) -> Result<Vec<Reco
         let shown = if name.starts_with("qrt_") { "qrt_…" } else { name };
         return Err(Refusal::not_found("unknown-token", shown, "quorate token list"));
     }
+    fleet.check_is_not_reviewer(name)?;
     let is_other_admin = |it: &Token| it.name != name && it.is_full_admin() && it.is_valid(now);
     if !fleet.tokens.values().any(is_other_admin) {
         let message = format!("token {name} is the last admin");

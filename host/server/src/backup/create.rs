@@ -98,7 +98,7 @@ impl ServerSite {
 
     pub(super) fn back_up_in_series(
         &self,
-        BackupRequest { to, key, with_secrets }: &BackupRequest,
+        request @ BackupRequest { to, key, .. }: &BackupRequest,
         series: &str,
     ) -> Result<BackupReport, EngineError> {
         let home = self.home.root();
@@ -109,7 +109,7 @@ impl ServerSite {
             format: FORMAT,
             version: self.version.clone(),
             copied_at: self.now,
-            has_secrets: *with_secrets || key.is_some(),
+            has_secrets: request.has_secrets(),
             ..BackupManifest::default()
         };
         let mut path = workspace.path.join("archive");

@@ -3,6 +3,7 @@
 //! The scheduled backups of one database are a series. So a server never deletes the backups of
 //! another, nor does an empty server that has started in the place of a lost one.
 use quorate_engine::EngineError;
+use quorate_fleet::is_from_the_future;
 use quorate_views::{parse_date_time, timestamp};
 use std::collections::BTreeMap;
 
@@ -42,12 +43,19 @@ impl StoredBackup {
     }
 }
 
-/// Returns the name of the newest backup, if the store has those of only one server.
-pub(super) fn newest(oldest_first: &[StoredBackup]) -> Result<&str, EngineError> {
+/// Returns the name of the newest backup, unless the names leave a doubt.
+pub(super) fn newest(oldest_first: &[StoredBackup], now: u64) -> Result<&str, EngineError> {
+    let past = oldest_first.partition_point(|backup| !is_from_the_future(backup.at, now));
+    if past < oldest_first.len() {
+        return Err(EngineError::usage("a backup is dated in the future, so a clock was wrong")
+            .hint("check this machine's clock, or append one of these names to the store:")
+            .hints(oldest_first.iter().skip(past.saturating_sub(1)).map(|backup| &backup.name)));
+    }
     let by_series =
         BTreeMap::from_iter(oldest_first.iter().map(|backup| (&*backup.series, &backup.name)));
     if by_series.keys().filter(|series| **series != MANUAL_SERIES).count() > 1 {
-        return Err(EngineError::usage("the store has the backups of several servers")
+        let text = "the store has backups of several servers, or from before and after a restore";
+        return Err(EngineError::usage(text)
             .hint("append one of these names to the store; each is the newest of its server:")
             .hints(by_series.values()));
     }
@@ -75,8 +83,15 @@ mod tests {
     fn newest_needs_a_single_server() {
         let all = [("a", 1_000), (MANUAL_SERIES, 2_000), ("b", 3_000)]
             .map(|(series, at)| StoredBackup::parse(&file_name(series, at, false)).unwrap());
-        assert_eq!(newest(&all[..2]).unwrap(), all[1].name);
-        assert!(newest(&all).unwrap_err().hints.contains(&all[0].name));
-        assert!(newest(&[]).is_err());
+        assert_eq!(newest(&all[..2], 0).unwrap(), all[1].name);
+        assert!(newest(&all, 0).unwrap_err().hints.contains(&all[0].name));
+        assert!(newest(&[], 0).is_err());
+    }
+
+    #[test]
+    fn future_date_is_not_taken_for_the_newest() {
+        let all = [1_000, 2_000, 9_000_000]
+            .map(|at| StoredBackup::parse(&file_name("a", at, false)).unwrap());
+        assert_eq!(newest(&all, 3_000).unwrap_err().hints[1..], [&*all[1].name, &*all[2].name]);
     }
 }

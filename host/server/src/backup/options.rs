@@ -34,6 +34,12 @@ pub struct BackupRequest {
     pub with_secrets: bool,
 }
 
+impl BackupRequest {
+    pub(super) fn has_secrets(&self) -> bool {
+        self.with_secrets || self.key.is_some()
+    }
+}
+
 /// The backups that a server makes by itself.
 #[derive(Clone)]
 pub struct BackupSchedule {

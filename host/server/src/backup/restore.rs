@@ -135,7 +135,7 @@ impl Restore {
         let home = self.site.home.root();
         let name = match &from.file {
             Some(name) => name.clone(),
-            None => names::newest(&from.list(home)?)?.to_owned(),
+            None => names::newest(&from.list(home)?, self.site.now)?.to_owned(),
         };
         from.get(home, &name, to)?;
         let url = from.url_of(&name);

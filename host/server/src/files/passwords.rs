@@ -14,7 +14,7 @@ use std::{
     path::Path,
 };
 
-const KEY_FILE: &str = "password-key";
+pub(crate) const KEY_FILE: &str = "password-key";
 const MIN_KEY_BYTES: usize = 32;
 
 /// The beginning of the passwords' directory. The rest of its name identifies the key.

@@ -17,6 +17,8 @@ const FIRST_DELAY: Duration = Duration::from_secs(600);
 
 /// Runs until it is dropped.
 pub(crate) async fn run(state: Arc<State>) {
+    // A trial restore must not remove files from the nodes.
+    crate::backup::review::wait_for_review(&state).await;
     let keep = state.options.keep_jobs;
     sleep(FIRST_DELAY.min(keep)).await;
     loop {

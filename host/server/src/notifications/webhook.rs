@@ -66,15 +66,22 @@ pub(crate) struct Webhook {
     failing_since: Arc<Mutex<Option<Instant>>>,
 }
 
+/// Checks a webhook's files. Returns its name, its receiver and its key.
+pub(crate) fn read_files(
+    files: &WebhookFiles,
+) -> Result<(String, WebhookReceiver, hmac::Key), EngineError> {
+    let path = std::path::absolute(&files.url).map_err(|error| file_error(&files.url, error))?;
+    let (name, receiver) = (path.display().to_string(), WebhookReceiver::from_file(path));
+    receiver.address().map_err(|why| file_error(&files.url, why))?;
+    Ok((name, receiver, read_key(&files.secret)?))
+}
+
 impl Webhook {
     pub(crate) async fn open(
         state: &Arc<State>,
         files: &WebhookFiles,
     ) -> Result<Self, EngineError> {
-        let path = std::path::absolute(&files.url).map_err(|it| file_error(&files.url, it))?;
-        let (name, receiver) = (path.display().to_string(), WebhookReceiver::from_file(path));
-        receiver.address().map_err(|why| file_error(&files.url, why))?;
-        let key = read_key(&files.secret)?;
+        let (name, receiver, key) = read_files(files)?;
         // A new webhook begins now.
         let insert = "INSERT INTO webhook (name, seq) VALUES ($1, $2) ON CONFLICT DO NOTHING";
         let head = state.head.borrow().seq;

@@ -77,10 +77,13 @@ fn migration_is_whole_or_changes_nothing() {
     let before = shape(&old);
     assert!(schema::create(&old).is_err() && shape(&old) == before);
 
+    assert!(schema::copy_if_older(&old).unwrap());
     connection.execute_batch("DROP TABLE task_by_command").unwrap();
     let new = directory.path().join("new.db");
     [&old, &old, &new].into_iter().for_each(|path| schema::create(path).unwrap());
     assert_eq!(shape(&old), shape(&new));
+    assert!(!schema::copy_if_older(&old).unwrap());
+    assert_eq!(shape(&old.with_file_name(schema::COPY_BEFORE_UPGRADE)), before);
     for (version, table, column) in shape(&old) {
         assert_eq!(version, schema::VERSION);
         let Some(column) = column else { continue };
@@ -141,6 +144,20 @@ fn single_records_are_read_whole() {
             assert_eq!(samples::differences(&old, &new, &[]), [""; 0], "{old}");
         }
     }
+}
+
+/// Only a sample that fills a member shows that a later addition to its type lacks a default.
+#[test]
+fn checkpoints_fill_every_member_of_the_fleet() {
+    let Value::Object(mut empty) = serde_json::json!(Fleet::default()) else { panic!() };
+    for file in samples::of_all_releases("server-records.jsonl") {
+        for entry in samples::json_lines(&samples::text(&file)) {
+            let Some(state) = entry["record"]["archived"]["state"].as_str() else { continue };
+            let state: Value = serde_json::from_str(state).unwrap();
+            empty.retain(|name, default| state.get(name).is_none_or(|value| *value == *default));
+        }
+    }
+    assert!(empty.is_empty(), "add a record `archived` that fills these: {empty:?}");
 }
 
 #[tokio::test]

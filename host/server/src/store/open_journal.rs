@@ -114,7 +114,16 @@ pub(crate) fn open(
         (None, Some(marker)) => {
             Err(marker.refusal(directories, "start the server with --database"))
         }
-        (None, None) => open_sqlite(directories, Some(&options.version)),
+        (None, None) => {
+            if schema::copy_if_older(&directories.journal())? {
+                let copy = directories.server.join(schema::COPY_BEFORE_UPGRADE);
+                (options.log)(&format!(
+                    "kept the older version's state in {}; delete it once the upgrade has worked",
+                    copy.display()
+                ));
+            }
+            open_sqlite(directories, Some(&options.version))
+        }
     }?;
     if let Some(why) = journal.writer.snapshot_problem {
         (options.log)(&format!("read the whole journal instead of its snapshot: {why}"));

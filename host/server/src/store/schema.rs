@@ -2,7 +2,14 @@
 use crate::files::directories::file_error;
 use quorate_engine::EngineError;
 use rusqlite::Connection;
-use std::{fs::File, io, os::unix::fs::OpenOptionsExt, path::Path, time::Duration};
+use std::{
+    error::Error,
+    fs::{self, File},
+    io,
+    os::unix::fs::OpenOptionsExt,
+    path::Path,
+    time::Duration,
+};
 
 /// The version of the schema and of the records in it, in both databases. A release with new
 /// records or members must raise it, because an older one would fail on them or ignore them.
@@ -20,6 +27,9 @@ pub(crate) const TABLES: [(&str, &str, &str); 6] = [
 
 /// The changes from schema 1, with the types of PostgreSQL.
 pub(super) const SCHEMA_2: &str = include_str!("schema_2.sql");
+
+/// The file beside `server.db` with which an admin can go back to the older release.
+pub(crate) const COPY_BEFORE_UPGRADE: &str = "before-upgrade.db";
 
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -68,6 +78,34 @@ pub(super) fn connect(path: &Path) -> rusqlite::Result<Connection> {
     // A record must survive a power cut: WAL alone does not flush at every commit.
     connection.pragma_update(None, "synchronous", "FULL")?;
     Ok(connection)
+}
+
+/// Writes [`COPY_BEFORE_UPGRADE`] if the database has an older schema. Returns `true` if it did.
+pub(super) fn copy_if_older(path: &Path) -> Result<bool, EngineError> {
+    let version = || -> Result<i64, EngineError> {
+        let read = |from: Connection| from.query_row("PRAGMA user_version", [], |row| row.get(0));
+        connect(path).and_then(read).map_err(|error| file_error(path, error))
+    };
+    if !path.exists() || !(1..VERSION).contains(&version()?) {
+        return Ok(false);
+    }
+    let copy = path.with_file_name(COPY_BEFORE_UPGRADE);
+    let partial = copy.with_extension("partial");
+    let write = || -> Result<(), Box<dyn Error>> {
+        let file =
+            File::options().write(true).create(true).truncate(true).mode(0o600).open(&partial)?;
+        connect(path)?.execute("VACUUM INTO ?1", [&*partial.to_string_lossy()])?;
+        // A server turns this on only in a new database.
+        connect(&partial)?.pragma_update(None, "journal_mode", "WAL")?;
+        file.sync_all()?;
+        fs::rename(&partial, &copy)?;
+        Ok(File::open(path.with_file_name(""))?.sync_all()?)
+    };
+    write().map(|()| true).map_err(|error| {
+        // If a leftover stays, the next try overwrites it.
+        let _ = fs::remove_file(&partial);
+        file_error(&copy, error).hint("nothing has changed; make room for a copy of server.db")
+    })
 }
 
 /// Creates the database if it is missing, and migrates an older one. No server may be using it.

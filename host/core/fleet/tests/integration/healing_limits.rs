@@ -223,6 +223,15 @@ fn suspension_holds_even_an_allowed_command() {
 }
 
 #[test]
+fn restore_holds_until_its_review() {
+    let mut world = World::new(1);
+    world.apply(world.fleet.suspend_after_restore(START, admin()));
+    world.assert_held(Suspended);
+    world.apply([world.fleet.accept_restore().unwrap()]);
+    world.assert_acts();
+}
+
+#[test]
 fn blackout_holds_the_action() {
     let mut world = World::new(1);
     world.save(0, json!({ "heal": "all=act", "not-between": "Wed 00:00-02:00 UTC" }));

@@ -173,6 +173,21 @@ fn deletion_by_an_admin_needs_a_second_person() {
 }
 
 #[test]
+fn deletions_ask_again_after_a_server_restore() {
+    let mut fleet = two_teams();
+    create(&mut fleet, json!({ "x-name": "new" }));
+    let approved = begin_deletion(&mut fleet, "a");
+    let records = fleet.suspend_after_restore(START, admin());
+    let stopped = &fleet.tasks_after(&records, START)[&approved.id];
+    commit(&mut fleet, START, |_| records);
+    let options = ContinueOptions { reopen: true, ..ContinueOptions::default() };
+    assert!(stopped.approval.is_none());
+    assert!(fleet.continue_task(&admin(), stopped, options).unwrap().approval.is_some());
+    let flags = begin_deletion(&mut fleet, "new").approval.unwrap().flags;
+    assert!(flags.iter().any(|flag| flag.contains("may be in use")), "{flags:?}");
+}
+
+#[test]
 fn deletion_ends_schedules_and_tasks() {
     let mut fleet = two_teams();
     let schedule = (backup_schedule("* * * * *"), LIGHT, None);

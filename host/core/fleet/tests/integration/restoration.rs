@@ -35,6 +35,19 @@ fn nothing_begins_before_the_review() {
 }
 
 #[test]
+fn restore_begins_a_series_and_is_no_clock_jump() {
+    let mut fleet = fleet_of(&["a"]);
+    let started = Record::ServerStarted { version: "1".into(), server: None, home: None };
+    fleet.apply(&started, START);
+    restore(&mut fleet);
+    assert_eq!(fleet.clock.find_jump(None, RESTORED_AT), None);
+    fleet.apply(&started, RESTORED_AT);
+    fleet.apply(&started, RESTORED_AT + MINUTE);
+    assert_eq!(fleet.first_started_at, Some(RESTORED_AT));
+    assert_eq!(fleet.clock.doubtful_ms(RESTORED_AT), RESTORED_AT - START);
+}
+
+#[test]
 fn slots_since_the_backup_do_not_fire() {
     let mut fleet = fleet_of(&["a"]);
     let schedule = (backup_schedule("@every 1h"), LIGHT, None);

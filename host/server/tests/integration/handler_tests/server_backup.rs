@@ -45,6 +45,10 @@ fn restored_server_waits_for_its_review() {
     admin.upload(b"content");
     server.write_secret("key", "private");
     symlink("key", server.path("home/secrets/link")).unwrap();
+    // The backup begins while the archived entries are being deleted.
+    let last = admin.get("audit?tail=true&limit=1")["items"][0].take();
+    let head = json!({ "seq": last["seq"], "hash": last["hash"] });
+    admin.send("POST audit/archive", &head).expect(200);
     let file = back_up(&server, true).file;
     assert_eq!(fs::metadata(&file).unwrap().mode() & 0o777, 0o600);
     server.wipe();
@@ -67,6 +71,7 @@ fn restored_server_waits_for_its_review() {
         admin.send(route, &json!({})).problem(409).code("restored");
     }
     admin.send("POST check-ins", &json!({})).problem(503).code("restored");
+    admin.call("DELETE tokens/admin").problem(409).code("last-admin");
     let review = admin.get("review");
     assert_eq!(review["tokens"][1]["name"], "other");
     assert_eq!(review["tasks"][0]["state"], "stopped");
@@ -132,8 +137,13 @@ fn schedule_alarms_and_removes_only_its_own() {
     planted.iter().for_each(|name| fs::write(store.join(name), "").unwrap());
     server.restart();
     wait_for("the removal", || !names().contains(&planted[0]));
-    assert!(planted[1..].iter().all(|name| names().contains(name)));
-    assert_eq!(names().len(), planted.len());
+    wait_for("the removal of the misdated one", || !names().contains(&planted[2]));
+    assert!([1, 3, 4].iter().all(|index| names().contains(&planted[*index])));
+    assert_eq!(names().len(), 4);
+
+    server.write_secret("password-key", "made by the server");
+    let admin = server.restart();
+    wait_for("the key's alarm", || admin.get("alarms").to_string().contains("--backup-key-from"));
 }
 
 #[test]
