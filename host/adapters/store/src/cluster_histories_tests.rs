@@ -89,6 +89,23 @@ async fn repairs_and_backups_outlive_their_jobs() {
 }
 
 #[tokio::test]
+async fn jobs_that_add_nothing_leave_the_queue_together() {
+    let ((_directory, store), ring) = (open(), ring(["a", "b"]));
+    for id in ["first", "second", "third"] {
+        add_job(&store, (id, "run"), &ring, completed_steps()).await;
+    }
+    let connection = store.connect().unwrap();
+    let number = |query: &str, column: usize| -> i64 {
+        connection.query_row(query, [], |row| row.get(column)).unwrap()
+    };
+    assert_eq!(number("SELECT count(*) FROM history_queue", 0), 3);
+    assert_eq!(number("PRAGMA wal_checkpoint(TRUNCATE)", 1), 0);
+    store.update_histories().await.unwrap();
+    assert_eq!(number("SELECT count(*) FROM history_queue", 0), 0);
+    assert_eq!(number("PRAGMA wal_checkpoint", 1), 1, "the number of written pages");
+}
+
+#[tokio::test]
 async fn successes_from_the_future_are_forgotten_for_good() {
     let ((_directory, store), ring) = (open(), ring(["a", "b"]));
     let report = json!({"event": "drill", "tag": "nightly", "node": "n1"});

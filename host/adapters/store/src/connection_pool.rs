@@ -11,8 +11,11 @@ use std::{
 };
 use tokio::sync::Semaphore;
 
-/// The maximum number of concurrent reads, and of idle connections.
-const POOL_SIZE: usize = 4;
+/// The maximum number of concurrent reads, apart from those for lists.
+const READERS: usize = 4;
+
+/// The maximum number of concurrent reads for lists of jobs.
+const LIST_READERS: usize = 4;
 
 /// The failure of a call: SQLite's error, or one that is final already.
 pub(crate) enum CallError {
@@ -47,6 +50,7 @@ pub(crate) struct ConnectionPool {
     path: PathBuf,
     idle: Mutex<Vec<Connection>>,
     readers: Arc<Semaphore>,
+    list_readers: Arc<Semaphore>,
 }
 
 impl ConnectionPool {
@@ -54,7 +58,8 @@ impl ConnectionPool {
         Arc::new(Self {
             path,
             idle: Mutex::default(),
-            readers: Arc::new(Semaphore::new(POOL_SIZE)),
+            readers: Arc::new(Semaphore::new(READERS)),
+            list_readers: Arc::new(Semaphore::new(LIST_READERS)),
         })
     }
 
@@ -72,7 +77,7 @@ impl ConnectionPool {
         // A connection that failed is closed, since its state is unknown.
         let value = call(&mut connection).map_err(|error| error.into().at(&self.path))?;
         let mut idle = self.idle();
-        if idle.len() < POOL_SIZE {
+        if idle.len() < READERS + LIST_READERS {
             idle.push(connection);
         }
         Ok(value)
@@ -83,8 +88,24 @@ impl ConnectionPool {
         self: &Arc<Self>,
         call: impl FnOnce(&mut Connection) -> Result<T, E> + Send + 'static,
     ) -> StoreFuture<'_, T> {
+        self.read_within(self.readers.clone(), call)
+    }
+
+    /// Like [`read`](Self::read), but does not wait behind the reads of running jobs.
+    pub(crate) fn read_for_list<T: Send + 'static, E: Into<CallError>>(
+        self: &Arc<Self>,
+        call: impl FnOnce(&mut Connection) -> Result<T, E> + Send + 'static,
+    ) -> StoreFuture<'_, T> {
+        self.read_within(self.list_readers.clone(), call)
+    }
+
+    fn read_within<T: Send + 'static, E: Into<CallError>>(
+        self: &Arc<Self>,
+        limit: Arc<Semaphore>,
+        call: impl FnOnce(&mut Connection) -> Result<T, E> + Send + 'static,
+    ) -> StoreFuture<'_, T> {
         Box::pin(async move {
-            let permit = self.readers.clone().acquire_owned().await;
+            let permit = limit.acquire_owned().await;
             let call = move |connection: &mut Connection| {
                 let _permit = permit;
                 call(connection)
@@ -104,5 +125,22 @@ impl ConnectionPool {
             let task = tokio::task::spawn_blocking(move || pool.run_blocking(call));
             task.await.map_err(|error| storage_error(&self.path, &error))?
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[tokio::test]
+    async fn list_does_not_wait_for_other_reads() {
+        let directory = tempfile::tempdir().unwrap();
+        let pool = ConnectionPool::new(directory.path().join("state.db"));
+        let _busy = pool.readers.acquire_many(READERS as u32).await.unwrap();
+        let read = pool.read_for_list(|connection| {
+            connection.query_row("SELECT count(*) FROM job", [], |row| row.get::<_, i64>(0))
+        });
+        assert_eq!(tokio::time::timeout(Duration::from_secs(60), read).await.unwrap().unwrap(), 0);
     }
 }

@@ -5,10 +5,13 @@ use quorate_journal::{
     coverage::{BackupReports, ChangedBackups, JobStores, RepairCycle},
 };
 use quorate_ports::{JobId, StoreError};
-use quorate_sql::{Connection, sql};
+use quorate_sql::{Connection, Lock, Statement, sql};
 
 /// The maximum number of records that are in memory at a time.
 const PAGE_SIZE: usize = 1_000;
+
+/// The number of jobs that share one commit, if they add nothing to a history.
+const BATCH_SIZE: usize = 256;
 
 /// Reads records of a job from a number on, up to a limit.
 type RecordReader<'a> = &'a dyn Fn(&JobId, u64, usize) -> Result<Vec<JournalEntry>, StoreError>;
@@ -22,13 +25,20 @@ pub(crate) fn add_queued(
     let query = "SELECT id FROM job WHERE id IN (SELECT job FROM history_queue)
                  ORDER BY +created_at, id";
     let mut messages = Vec::new();
-    for job in database.query(sql!(query))?.column()?.into_iter().map(JobId) {
-        match (QueuedJob { reader, job: &job }).add(database) {
-            Ok(()) => {}
-            Err(HistoryError::Unreadable(why)) => {
-                messages.push(format!("repairs and backups of job {job} are not counted: {why}"));
+    let jobs = Vec::from_iter(database.query(sql!(query))?.column()?.into_iter().map(JobId));
+    for batch in jobs.chunks(BATCH_SIZE) {
+        let mut dequeues = Vec::new();
+        for job in batch {
+            match (QueuedJob { reader, job }).add(database) {
+                Ok(dequeue) => dequeues.extend(dequeue),
+                Err(HistoryError::Unreadable(why)) => messages
+                    .push(format!("repairs and backups of job {job} are not counted: {why}")),
+                Err(HistoryError::Database(error)) => return Err(error),
             }
-            Err(HistoryError::Database(error)) => return Err(error),
+        }
+        if !dequeues.is_empty() {
+            database.begin(Lock::Histories, sql!("SELECT 1"))?;
+            database.commit(dequeues)?;
         }
     }
     Ok(messages)
@@ -99,10 +109,11 @@ impl QueuedJob<'_> {
         }
     }
 
-    fn add(&self, database: &mut dyn Connection) -> Result<(), HistoryError> {
+    /// If the job has nothing to add, returns the statement that takes it from the queue.
+    fn add(&self, database: &mut dyn Connection) -> Result<Option<Statement>, HistoryError> {
         let query = "SELECT seq FROM history_queue WHERE job = $1 ORDER BY seq";
         let queued: Vec<u64> = database.query(sql!(query, &self.job.0))?.column()?;
-        let Some(first) = self.read(0, 1)?.pop() else { return Ok(()) };
+        let Some(first) = self.read(0, 1)?.pop() else { return Ok(None) };
         let Record::Created(definition) = &first.record else {
             return Err(unreadable(database, FoldError::NotCreated));
         };
@@ -129,8 +140,11 @@ impl QueuedJob<'_> {
         let delete = "DELETE FROM history_queue WHERE job = $1 AND seq <= $2";
         let dequeue = sql!(delete, &self.job.0, queued.last().copied());
         let new_cycle = RepairCycle::new(definition);
-        if !needs_fold && new_cycle.is_none() && repairs.is_empty() || rings.is_empty() {
-            return Ok(database.query(dequeue).map(drop)?);
+        if !needs_fold && new_cycle.is_none() && repairs.is_empty() {
+            return Ok(Some(dequeue));
+        }
+        if rings.is_empty() {
+            return Ok(database.query(dequeue).map(|_| None)?);
         }
         loop {
             let mut change = HistoryChange::begin(database, &rings)?;
@@ -157,7 +171,7 @@ impl QueuedJob<'_> {
                 change.history.change_backups(changed);
             }
             if change.commit(database, Some(dequeue.clone()))?.is_some() {
-                return Ok(());
+                return Ok(None);
             }
         }
     }

@@ -104,7 +104,7 @@ pub(crate) fn heads(
     jobs: Vec<JobId>,
 ) -> rusqlite::Result<BTreeMap<JobId, JournalHead>> {
     let snapshot = connection.transaction()?;
-    let mut query = snapshot.prepare("SELECT length, body FROM summary WHERE job = ?1")?;
+    let mut query = snapshot.prepare_cached("SELECT length, body FROM summary WHERE job = ?1")?;
     let mut heads = BTreeMap::new();
     for job in jobs {
         let length = journal_length(&snapshot, &job)?;

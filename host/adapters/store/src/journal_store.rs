@@ -168,7 +168,7 @@ impl Store for SqliteStore {
 
     fn heads<'a>(&'a self, jobs: &'a [JobId]) -> StoreFuture<'a, BTreeMap<JobId, JournalHead>> {
         let jobs = jobs.to_vec();
-        self.pool.read(move |connection| job_index::heads(connection, jobs))
+        self.pool.read_for_list(move |connection| job_index::heads(connection, jobs))
     }
 
     fn save_summaries(&self, summaries: Vec<(JobPosition, StoredSummary)>) -> StoreFuture<'_, ()> {

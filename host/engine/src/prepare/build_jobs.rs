@@ -271,6 +271,7 @@ async fn prepare_job(
         roles: Some(request.roles.clone()),
         reports_backups: Some(may_report_backups(&permissions, manifest, &mut warnings)?),
     };
+    let saved_cluster = request.spec.cluster.as_ref().map(|cluster| cluster.name.as_str());
     let mut created = JobDefinition {
         format: FORMAT,
         spec: Some(StoredSpec::Known(Box::new(spec_to_store(
@@ -279,7 +280,7 @@ async fn prepare_job(
         )?))),
         job: session.unused_job_id().await?,
         nonce: Some(new_nonce()?),
-        durations: past_durations(session, &command.name, &found.topology).await?,
+        durations: past_durations(session, &command.name, saved_cluster, &found.topology).await?,
         command,
         topology: found.topology,
         hosts,

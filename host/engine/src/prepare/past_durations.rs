@@ -1,6 +1,5 @@
 //! The time that each node took in past jobs, from which a plan forecasts a new one.
 use crate::{EngineError, JobStatus, Session};
-use quorate_ports::JobPosition;
 use quorate_ring::{HostId, NodeId, Topology};
 use quorate_store::JobLock;
 use std::collections::BTreeMap;
@@ -13,26 +12,30 @@ const MAX_PAST_JOBS: usize = 20;
 pub(crate) async fn past_durations(
     session: &Session,
     command: &str,
+    saved_cluster: Option<&str>,
     topology: &Topology,
 ) -> Result<BTreeMap<NodeId, u64>, EngineError> {
     let mut durations = BTreeMap::new();
     let known: BTreeMap<&HostId, NodeId> =
         topology.ids().filter_map(|id| Some((topology.node(id).host_id.as_ref()?, id))).collect();
-    // The newest first.
-    for JobPosition { job, .. } in session.store.newest_jobs(None, MAX_PAST_JOBS).await? {
+    let newest_first = session.store.newest_jobs(None, MAX_PAST_JOBS).await?;
+    let mut jobs = Vec::from_iter(newest_first.into_iter().map(|position| position.job));
+    // A running job has not measured all its nodes, and its summary may have to be waited for.
+    jobs.retain(|job| JobLock::is_held(&session.home, job) != Ok(true));
+    // Skip the jobs that cannot be read.
+    let statuses = session.job_statuses(&jobs).await.unwrap_or_default();
+    for JobStatus { summary, .. } in statuses.into_iter().flatten() {
         if durations.len() == known.len() {
             break;
         }
-        // A running job has not measured all its nodes, and its summary may have to be waited for.
-        if JobLock::is_held(&session.home, &job) == Ok(true) {
+        // In a fleet, many clusters may have the same name in Cassandra.
+        if saved_cluster.zip(summary.saved_cluster).is_some_and(|(own, other)| own != other) {
             continue;
         }
-        // Skip a job that this version cannot read.
-        let Ok(JobStatus { summary, .. }) = session.job_status(&job).await else { continue };
         if summary.command_name != command || summary.cluster != topology.cluster.as_str() {
             continue;
         }
-        let Ok(past) = session.view(&job).await else { continue };
+        let Ok(past) = session.view(&summary.job).await else { continue };
         if !topology.is_same_cluster(past.job.topology()) {
             continue;
         }
