@@ -5,6 +5,7 @@ import argparse
 import asyncio
 import collections
 import contextlib
+import itertools
 import os
 import random
 import re
@@ -35,6 +36,9 @@ SCHEDULES = 200
 ORIGINALS = 5
 MB = 1e6
 
+# Paths, each with the seconds until its answer.
+Answers = list[tuple[str, float]]
+
 
 def cpu_seconds(pid: int) -> float:
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
@@ -49,7 +53,7 @@ def spread(samples: list[float], unit: str) -> str:
     return f"{statistics.median(samples):.2f} {unit} ({min(samples):.2f} to {max(samples):.2f}, n={len(samples)})"
 
 
-def p99_ms(answers: list[tuple[str, float]]) -> float:
+def p99_ms(answers: Answers) -> float:
     return 1000 * sorted(seconds for _, seconds in answers)[int(0.99 * (len(answers) - 1))]
 
 
@@ -91,6 +95,19 @@ class Bench:
             verdict = f"; goal {goal:g}: {'met' if is_met else 'MISSED'}"
             self.goals.append(is_met or self.args.no_goals)
         print(f"  {what}: {spread(samples, unit)}{verdict}")
+
+    def report_p99(self, mixed: list[Answers], floor: list[Answers], goal: float | None) -> None:
+        """Each sample of the eight routes has one of `/livez`, under the same load."""
+        self.report("p99 of eight routes", [p99_ms(it) for it in mixed], "ms", goal)
+        self.report("floor: p99 of /livez", [p99_ms(it) for it in floor], "ms")
+        ratios = [p99_ms(own) / p99_ms(least) for own, least in zip(mixed, floor, strict=True)]
+        self.report("ratio to the floor", ratios, "times")
+        by_route = collections.defaultdict(list)
+        for path, seconds in (answer for answers in mixed for answer in answers):
+            by_route[re.sub(r"c\d{4}|(?<=tasks/)\w+", "*", path)].append((path, seconds))
+        for route, answers in sorted(by_route.items()):
+            median = 1000 * statistics.median(seconds for _, seconds in answers)
+            print(f"    {route}: median {median:.1f} ms, p99 {p99_ms(answers):.1f} ms")
 
     def add_clusters(self) -> None:
         for cluster in self.mock.clusters:
@@ -198,18 +215,11 @@ class Bench:
         received = asyncio.run(measure())
         admin.request("DELETE", f"clusters/{self.names[-1]}/suspension").expect(204)
         print(f"  {RATE} GETs a second; each of {WATCHERS} watchers got at least {min(received)} events")
-        self.report("p99 of eight routes", [p99_ms(it) for it in mixed], "ms", 20)
-        self.report("floor: p99 of /livez", [p99_ms(it) for it in floor], "ms")
-        by_route = collections.defaultdict(list)
-        for path, seconds in (answer for answers in mixed for answer in answers):
-            by_route[re.sub(r"c\d{4}|(?<=tasks/)\w+", "*", path)].append((path, seconds))
-        for route, answers in sorted(by_route.items()):
-            median = 1000 * statistics.median(seconds for _, seconds in answers)
-            print(f"    {route}: median {median:.1f} ms, p99 {p99_ms(answers):.1f} ms")
+        self.report_p99(mixed, floor, goal=20)
 
-    def schedule_round(self, names: list[str], impact: str) -> tuple[float, float, float]:
+    def schedule_round(self, names: list[str], impact: str) -> tuple[float, float, Answers, Answers]:
         """Makes one schedule per cluster due at the same time. Returns the seconds until the last
-        task began and until it ended, and the API's p99 meanwhile."""
+        task began and until it ended, and the answers of the API and of `/livez` meanwhile."""
         admin = self.server.admin
         due = datetime.fromtimestamp((time.time() + 2 + len(names) / 10) // 60 * 60 + 60, UTC)
         cron = f"{due.minute} {due.hour} * * *"
@@ -221,8 +231,9 @@ class Bench:
         time.sleep(due.timestamp() - time.time())
 
         answers = []
+        sources = itertools.cycle([self.next_path, lambda: "/livez"])
         while True:
-            answers += asyncio.run(open_loop(admin, self.next_path, RATE / 10, 1))
+            answers += asyncio.run(open_loop(admin, lambda: next(sources)(), 2 * RATE / 10, 1))
             tasks = admin.items(f"tasks?limit=1000&by=schedule:{names[-1]}")
             are_queued = tasks and datetime.fromisoformat(tasks[0]["created"]) >= due
             if are_queued and not admin.get("tasks?limit=1&state=queued&state=running")["items"]:
@@ -235,29 +246,32 @@ class Bench:
             etag = admin.request("GET", f"schedules/{name}").headers["etag"]
             admin.request("DELETE", f"schedules/{name}", headers={"If-Match": etag}).expect(204)
         began, ended = (max(datetime.fromisoformat(task[key]) for task in tasks) for key in ("started", "ended"))
-        return (began - due).total_seconds(), (ended - due).total_seconds(), p99_ms(answers)
+        return (began - due).total_seconds(), (ended - due).total_seconds(), answers[::2], answers[1::2]
 
     def schedules(self) -> None:
         """Each task reads its ring, and runs `true` on one node. At most 64 run at a time."""
         self.ensure_tasks()
-        print("  with --impact none:")
-        self.schedule_rounds("none", min(3, self.args.samples), goal=60)
-        print("  with the quorum check, whose logins and polls cost the mock nodes ten times as much CPU:")
-        self.schedule_rounds("down", 1, goal=None)
+        self.schedule_rounds("none", min(3, self.args.samples), goal=60, p99_goal=100)
 
-    def schedule_rounds(self, impact: str, count: int, goal: float | None) -> None:
+    def quorum(self) -> None:
+        """Like `schedules`, with the quorum check. Its logins and polls cost the mock nodes ten times as much CPU."""
+        self.ensure_tasks()
+        self.schedule_rounds("down", 1, goal=None, p99_goal=None)
+
+    def schedule_rounds(self, impact: str, count: int, goal: float | None, p99_goal: float | None) -> None:
         names, rounds = self.names[:SCHEDULES], []
         for _ in range(count):
             before = self.mock.cpu(), cpu_seconds(self.pid)
             figures = self.schedule_round(names, impact)
             self.mock.settle()
             rounds.append((*figures, self.mock.cpu() - before[0], cpu_seconds(self.pid) - before[1]))
-        began, ended, p99, mock_cpu, cpu = map(list, zip(*rounds, strict=True))
+        began, ended, mixed, floor, mock_cpu, cpu = map(list, zip(*rounds, strict=True))
         self.report(f"from the due time until the last of {len(names)} tasks begins", began, "s", goal)
         self.report("until the last ends", ended, "s")
         self.report("floor: CPU of the nodes' sshd and shells for these jobs", mock_cpu, "s")
         self.report("server CPU, with the wait for the due time", cpu, "s")
-        self.report(f"API p99 meanwhile, at {RATE // 10} GETs a second", p99, "ms")
+        print(f"  meanwhile {RATE // 10} GETs a second, and one of /livez after each")
+        self.report_p99(mixed, floor, p99_goal)
         self.report("peak RSS of the server so far", [self.rss_mb("VmHWM")], "MB")
 
     def memory(self) -> None:
@@ -300,7 +314,7 @@ class Bench:
 
 
 PARTS: dict[str, Callable[[Bench], None]] = {
-    it.__name__: it for it in (Bench.idle, Bench.start, Bench.api, Bench.schedules, Bench.memory)
+    it.__name__: it for it in (Bench.idle, Bench.start, Bench.api, Bench.schedules, Bench.quorum, Bench.memory)
 }
 
 
