@@ -11,7 +11,7 @@ use backup_list::BackupList;
 use coverage_snapshot::CoverageSnapshot;
 use quorate_contract::Manifest;
 use quorate_engine::TableList;
-use quorate_views::{NodeLog, NodeReport};
+use quorate_views::{JobSummary, NodeLog, NodeReport};
 use ring_snapshot::RingSnapshot;
 use shared_reads::SharedReads;
 use std::{
@@ -60,6 +60,8 @@ pub(crate) struct Live {
     pub(crate) refusals: Mutex<refusals::Refusals>,
     /// The start of the newest scheduled backup of the server, if this server makes them.
     pub(crate) server_backup_at: Mutex<Option<u64>>,
+    /// The jobs that this server runs, by task. They may be a second behind their journals.
+    pub(crate) summaries: Mutex<HashMap<String, JobSummary>>,
     /// By cluster, and then by task.
     pub(crate) jobs: Mutex<BTreeMap<String, BTreeMap<String, UnavailableNodes>>>,
     /// By cluster, and then by address.

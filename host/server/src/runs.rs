@@ -21,7 +21,7 @@ use std::{
     sync::{Arc, Mutex},
     time::Duration,
 };
-use tokio::sync::watch;
+use tokio::{runtime::Handle, sync::watch};
 
 /// The interval at which slots, windows and delays are checked.
 const TICK: Duration = Duration::from_secs(1);
@@ -36,12 +36,14 @@ type Executor = (Task, watch::Sender<StopRequest>);
 #[derive(Clone)]
 pub(crate) struct Runs {
     state: Arc<State>,
+    /// The runtime of the executors.
+    jobs: Handle,
     stops: Arc<Mutex<BTreeMap<String, Executor>>>,
 }
 
 impl Runs {
-    pub(crate) fn new(state: Arc<State>) -> Self {
-        Self { state, stops: Arc::default() }
+    pub(crate) fn new(state: Arc<State>, jobs: Handle) -> Self {
+        Self { state, jobs, stops: Arc::default() }
     }
 
     /// Runs until the server exits.
@@ -79,7 +81,7 @@ impl Runs {
             stops.entry(task.id.clone()).or_insert_with(|| {
                 let (stop, stopped) = watch::channel(StopRequest::Continue);
                 let (runs, started) = (self.clone(), task.clone());
-                tokio::spawn(async move {
+                self.jobs.spawn(async move {
                     executor::execute(&runs.state, &started, stopped).await;
                     lock(&runs.stops).remove(&started.id);
                     runs.state.changed.notify_one();

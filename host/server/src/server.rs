@@ -31,7 +31,7 @@ use std::{
 };
 use tokio::{
     net::TcpListener,
-    runtime::{self, Handle, Runtime},
+    runtime::{self, Runtime},
     time::{sleep, timeout},
 };
 
@@ -54,11 +54,14 @@ pub struct Server {
     /// The probes have a thread of their own. Otherwise a job that computes for a second would make
     /// healthy nodes look slow. So has the watchdog, which must work while all others hang.
     runtimes: Vec<Runtime>,
+    /// The threads for jobs and rings. On shared ones, a request would wait behind all jobs that
+    /// begin together.
+    jobs: Option<Runtime>,
 }
 
-fn runtime_with_one_thread(name: &str) -> Result<Runtime, EngineError> {
+fn new_runtime(name: &str, threads: usize) -> Result<Runtime, EngineError> {
     let mut builder = runtime::Builder::new_multi_thread();
-    let built = builder.worker_threads(1).thread_name(name).enable_all().build();
+    let built = builder.worker_threads(threads).thread_name(name).enable_all().build();
     built.map_err(EngineError::unreadable)
 }
 
@@ -131,10 +134,13 @@ impl Server {
         record_start(&state).await?;
         let has_new_admin_token = ensure_admin_token(&state).await?;
         peers::take_free_pools(&state).await?;
-        let probes = runtime_with_one_thread("probes")?;
-        let watchdog = runtime_with_one_thread("watchdog")?;
+        let probes = new_runtime("probes", 1)?;
+        let watchdog = new_runtime("watchdog", 1)?;
+        // At least two, so that one slow job does not block all others.
+        let threads = std::thread::available_parallelism().map_or(2, |cores| cores.get().max(2));
+        let jobs = new_runtime("jobs", threads)?;
         peers::spawn(&state, &mut loops);
-        let runs = Runs::new(state.clone());
+        let runs = Runs::new(state.clone(), jobs.handle().clone());
         for webhook in webhooks {
             loops.spawn("sender of events", &webhook, Webhook::run);
             loops.spawn_on(watchdog.handle(), "sender of alarms", &webhook, alarm_posts::run);
@@ -146,12 +152,13 @@ impl Server {
             notifications::run(state, after)
         });
         loops.spawn("dispatcher", &runs, Runs::dispatch);
-        let workers = Handle::current();
+        let workers = jobs.handle().clone();
         loops.spawn_on(probes.handle(), "health monitor", &state, move |state| {
             monitors::health::run(state, workers.clone())
         });
-        loops.spawn("monitor of repairs and backups", &state, monitors::coverage::run);
-        loops.spawn("self-healing", &state, monitors::healing::run);
+        let name = "monitor of repairs and backups";
+        loops.spawn_on(jobs.handle(), name, &state, monitors::coverage::run);
+        loops.spawn_on(jobs.handle(), "self-healing", &state, monitors::healing::run);
         loops.spawn("monitor of racks", &state, monitors::placement::run);
         loops.spawn("monitor of the clock", &state, monitors::clock::run);
         loops.spawn("monitor of single sign-on", &state, monitors::sign_on::run);
@@ -163,8 +170,8 @@ impl Server {
         let proxies = Proxies { trusted, is_behind_proxy: state.options.behind_proxy };
         let listener = Listener { socket, tls: tls.clone(), proxies, handler: Arc::new(dashboard) };
         loops.spawn("listener", &Arc::new(listener), listener::run);
-        let runtimes = vec![probes, watchdog];
-        Ok(Self { state, runs, tls, address, has_new_admin_token, loops, runtimes })
+        let (runtimes, jobs) = (vec![probes, watchdog], Some(jobs));
+        Ok(Self { state, runs, tls, address, has_new_admin_token, loops, runtimes, jobs })
     }
 
     /// Returns the URL at which the server is reached.
@@ -263,6 +270,10 @@ impl Server {
         let _ = timeout(EXIT_TIMEOUT, peers::give_up_pools(&self.state)).await;
         let _ = timeout(SNAPSHOT_TIMEOUT, self.state.snapshot()).await;
         self.loops.shutdown().await;
+        if let Some(jobs) = self.jobs.take() {
+            // Abandoned jobs end their child processes when they are dropped.
+            let _ = tokio::task::spawn_blocking(|| jobs.shutdown_timeout(EXIT_TIMEOUT)).await;
+        }
         let _ = timeout(EXIT_TIMEOUT, crate::audit::record_refusals(&self.state, None)).await;
         let _ = timeout(EXIT_TIMEOUT, peers::leave(&self.state)).await;
         notifications::log_head(&self.state);
@@ -271,7 +282,9 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        // No executor may record the end of its runtime as a failure of its job.
+        self.state.lifecycle.send_replace(Lifecycle::Exiting);
         // Dropping a runtime would block this thread, which runs other tasks.
-        self.runtimes.drain(..).for_each(Runtime::shutdown_background);
+        self.runtimes.drain(..).chain(self.jobs.take()).for_each(Runtime::shutdown_background);
     }
 }

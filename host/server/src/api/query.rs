@@ -118,7 +118,7 @@ impl Query {
         items.truncate(self.limit());
         let next = items.last().filter(|_| has_more).map(|(cursor, _)| cursor.clone());
         let items = items.into_iter().map(|(_, item)| json!(item)).collect();
-        Reply::json(&rest::Page { items, next })
+        Reply::sorted_json(&rest::Page { items, next })
     }
 
     /// Returns one page of a list that is ordered by name.

@@ -3,6 +3,7 @@ use super::{call::Call, query::bad_query};
 use crate::{
     http::reply::Reply,
     json::{task_json, task_with_reason},
+    live::lock,
     problem::Problem,
     requests::specs,
     state::State,
@@ -92,16 +93,25 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     .await
 }
 
-/// Adds to each task's JSON the summary of its job, if it has one.
+/// Adds to each listed task the summary of its job, if it has one. The jobs that this server runs
+/// come from memory, because the store would fold each of their journals.
 pub(super) async fn add_jobs(state: &State, tasks: &mut [rest::Task]) -> Result<(), Problem> {
+    for task in tasks.iter_mut().filter(|task| task.state == "running") {
+        task.job = lock(&state.live.summaries).get(&task.id).map(|summary| summary.to_json(true));
+    }
+    add_stored_jobs(state, tasks).await
+}
+
+/// Adds the missing summaries, with all that the journals have now.
+async fn add_stored_jobs(state: &State, tasks: &mut [rest::Task]) -> Result<(), Problem> {
     let id = |task: &rest::Task| JobId(task.id.clone());
-    let started = tasks.iter().filter(|task| task.started.is_some());
+    let started = tasks.iter().filter(|task| task.started.is_some() && task.job.is_none());
     let jobs: Vec<JobId> = started.map(id).collect();
     if jobs.is_empty() {
         return Ok(());
     }
     let summaries = state.session.job_summaries(&jobs).await?;
-    for task in tasks {
+    for task in tasks.iter_mut().filter(|task| task.job.is_none()) {
         task.job = summaries.get(&id(task)).map(|summary| summary.to_json(task.state == "running"));
     }
     Ok(())
@@ -110,7 +120,7 @@ pub(super) async fn add_jobs(state: &State, tasks: &mut [rest::Task]) -> Result<
 /// Returns a task with its reason and its job.
 pub(super) async fn full_json(state: &State, task: &Task) -> Result<rest::Task, Problem> {
     let mut json = task_with_reason(state, task);
-    add_jobs(state, std::slice::from_mut(&mut json)).await?;
+    add_stored_jobs(state, std::slice::from_mut(&mut json)).await?;
     Ok(json)
 }
 

@@ -14,6 +14,7 @@ use quorate_journal::{JobView, Record as JobRecord};
 use quorate_ports::Clock;
 use quorate_ring::NodeId;
 use quorate_schedule::{NodePhase, Windows};
+use quorate_views::JobSummary;
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::watch, time::MissedTickBehavior};
 
@@ -77,6 +78,7 @@ impl Follower {
                     continue;
                 }
                 _ = ticks.tick() => {
+                    self.publish_summary(view);
                     self.brake.update(&self.state, &self.task, view);
                     self.report_hold(view).await;
                     continue;
@@ -143,7 +145,13 @@ impl Follower {
         }
     }
 
+    fn publish_summary(&self, view: &JobView) {
+        let summary = JobSummary::new(view);
+        lock(&self.state.live.summaries).insert(self.task.id.clone(), summary);
+    }
+
     async fn update(&mut self, view: &JobView) {
+        self.publish_summary(view);
         let out = view.job.nodes().iter().filter(|(_, run)| run.out);
         let unavailable = UnavailableNodes::from_iter(out.map(|(node, _)| {
             (view.job.topology().node(*node).address.to_string(), excused_ms(view, *node))
@@ -176,6 +184,7 @@ impl Follower {
 
 impl Drop for Follower {
     fn drop(&mut self) {
+        lock(&self.state.live.summaries).remove(&self.task.id);
         lock(&self.state.stalled_jobs).remove(&self.task.id);
         let mut jobs = lock(&self.state.live.jobs);
         if let Some(of_cluster) = jobs.get_mut(&self.task.cluster) {

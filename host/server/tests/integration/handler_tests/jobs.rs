@@ -1,6 +1,6 @@
 //! Tasks that run on simulated nodes: their files, plans and canaries.
 use super::{
-    client::{command, merged, text},
+    client::{command, merged, text, wait_for},
     test_server::TestServer,
 };
 use serde_json::json;
@@ -35,6 +35,23 @@ fn blob_reaches_nodes() {
         let answer = admin.call(&format!("GET tasks/{task}/nodes/{node}/{piece}"));
         assert_eq!(answer.expect(200).body, expected, "{piece}");
     }
+}
+
+#[test]
+fn list_follows_a_running_job() {
+    let server = TestServer::empty(|_| {});
+    let (admin, end) = (server.admin(), server.path("end"));
+    server.add_simulated_cluster("test", 1, json!({}));
+    let line = format!("until test -e '{}'; do sleep 0.1; done", end.display());
+    let request = json!({ "command": "run", "arguments": { "command": line }, "impact": "none" });
+    let task = admin.submit("test", request);
+    let listed = || admin.get("tasks")["items"][0]["job"].take();
+    wait_for("the running node in the list", || {
+        let job = listed();
+        job["counts"]["running"] == 1 && job == admin.get(&format!("tasks/{task}"))["job"]
+    });
+    fs::write(end, "").unwrap();
+    assert_eq!(admin.finish(&task, "done")["job"], listed());
 }
 
 #[test]
