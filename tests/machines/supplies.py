@@ -35,14 +35,14 @@ def scratch(cache: Path) -> Iterator[Path]:
     shutil.rmtree(work)
 
 
-def build_image(cache: Path) -> Path:
-    image = cache / f"image-{digest(SYSTEM_PACKAGES)}"
+def build_image(cache: Path, included: str = SYSTEM_PACKAGES) -> Path:
+    image = cache / f"image-{digest(included)}"
     if not image.is_dir():
         print("building a Debian system with mmdebstrap", flush=True)
         with scratch(cache) as work:
             # Its mounts end with its namespace, even if it is killed.
             words = ["unshare", "--mount", program("mmdebstrap", "mmdebstrap"), "--variant=apt"]
-            run([*words, f"--include={SYSTEM_PACKAGES}", "bookworm", work / "root"], cache / "mmdebstrap.log")
+            run([*words, f"--include={included}", "bookworm", work / "root"], cache / "mmdebstrap.log")
             (work / "root").rename(image)
     return image
 
