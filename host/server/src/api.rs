@@ -16,6 +16,7 @@ mod people;
 mod plugins;
 mod query;
 mod queues;
+mod released_cli;
 mod restore_review;
 mod route;
 mod routes;
@@ -39,7 +40,7 @@ use crate::{
         reply::Reply,
     },
     problem::Problem,
-    requests::tokens::authenticate,
+    requests::tokens::{authenticate, check_login},
     state::{Lifecycle, State},
 };
 use bytes::Bytes;
@@ -115,6 +116,7 @@ impl Handler for Api {
                         let (secret, now) = (secret.map(|it| it.as_bytes()), self.state.now());
                         authenticate(&self.state.fleet(), secret, peer.certificate.as_deref(), now)
                     });
+                    let token = token.and_then(|token| check_login(&self.state, token));
                     let request = request.map(RequestBody::Incoming);
                     let called =
                         self.call((route, names), (access, handler), token, request, &peer);

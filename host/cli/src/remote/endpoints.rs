@@ -42,7 +42,8 @@ impl Endpoint {
             .max_idle_age(Duration::from_secs(5))
             .max_redirects(0)
             .http_status_as_error(false)
-            .user_agent("quorate");
+            // Without a version, the server answers in the formats of 1d9d2f63.
+            .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")));
         if url.is_loopback {
             // A proxy would see the token, and its loopback is not this machine's.
             config = config.proxy(None);

@@ -2,6 +2,7 @@
 use super::{
     call::{Call, etag},
     query::bad_query,
+    released_cli,
 };
 use crate::{
     http::reply::Reply,
@@ -71,7 +72,11 @@ pub(super) async fn check_command_names(
 }
 
 pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {
-    Ok(Reply::json(&rest::Commands { commands: json!(call.state.commands().await?) }))
+    let mut commands = json!(call.state.commands().await?);
+    if released_cli::is_caller(&call) {
+        released_cli::translate_manifests(&mut commands);
+    }
+    Ok(Reply::json(&rest::Commands { commands }))
 }
 
 pub(super) async fn metrics(call: Call) -> Result<Reply, Problem> {
@@ -123,12 +128,23 @@ pub(super) async fn check_without_ring(call: &Call, mut spec: ClusterSpec) -> Re
     check(call, &spec, None, true).await.map(drop)
 }
 
-/// Refuses another tag or a seed for a half-created cluster. Its deletion goes by the tag alone.
-fn check_keeps_machines(old: &Cluster, spec: &ClusterSpec) -> Result<(), Refusal> {
-    let is_changed = |key: &&str| old.spec.texts(key) != spec.texts(key);
-    match ["seed-host", "provider-tag"].into_iter().find(is_changed) {
-        Some(key) => Err(Refusal::invalid(key, "it cannot change until the cluster is created")),
-        None => Ok(()),
+/// Refuses another tag for a half-created cluster, and seeds that are not checked.
+fn check_keeps_machines(
+    old: &Cluster,
+    spec: &ClusterSpec,
+    skip_check: bool,
+) -> Result<(), Refusal> {
+    let is_changed = |key: &str| old.spec.texts(key) != spec.texts(key);
+    if is_changed("provider-tag") {
+        Err(Refusal::invalid("provider-tag", "it cannot change until the cluster is created"))
+    } else if is_changed("seed-host") && skip_check {
+        Err(Refusal::invalid(
+            "seed-host",
+            "a half-created cluster is ready only if its ring answers",
+        )
+        .with_hint("remove --no-check"))
+    } else {
+        Ok(())
     }
 }
 
@@ -166,16 +182,21 @@ fn with_protection(mut spec: ClusterSpec, old: Option<&Cluster>) -> ClusterSpec 
 pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
     let (name, precondition) = (call.name().to_owned(), call.precondition());
     check_cluster_name(&name).map_err(|why| Refusal::invalid("name", why))?;
-    let (spec, what): (ClusterSpec, _) = (call.json()?, format!("cluster {name}"));
+    let (mut spec, what): (ClusterSpec, _) = (call.json()?, format!("cluster {name}"));
     let old = call.cluster().ok();
     precondition.check(&what, old.as_ref().map(|old| old.version))?;
     let is_new_ring = call.query.switch("accept_new_ring") == Some(true);
     let skip_check = call.query.switch("check") == Some(false);
     let ring = match &old {
         Some(old) if old.life.creation.is_some() => {
-            check_keeps_machines(old, &spec)?;
-            check_without_ring(&call, spec.clone()).await?;
-            None
+            check_keeps_machines(old, &spec, skip_check)?;
+            if spec.texts("seed-host").is_empty() {
+                check_without_ring(&call, spec.clone()).await?;
+                None
+            } else {
+                spec = Cluster { spec, ..old.clone() }.spec_when_ready();
+                check(&call, &spec, Some(old), false).await?
+            }
         }
         old => check(&call, &spec, old.as_ref().filter(|_| !is_new_ring), skip_check).await?,
     };
@@ -192,7 +213,11 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         if is_new_ring {
             check_is_idle(fleet, &name)?;
         }
-        if let Some(undone) = fleet.undo_deletion(&name).filter(|_| ring.is_some()) {
+        if ring.is_some() && saved.life.creation.is_some() {
+            check_is_idle(fleet, &name)?;
+            records.push(saved.accept_as_created());
+            (saved.life.creation, saved.life.deletion) = (None, None);
+        } else if let Some(undone) = fleet.undo_deletion(&name).filter(|_| ring.is_some()) {
             saved.life.deletion = None;
             records.push(undone);
         }

@@ -2,7 +2,10 @@
 //!
 //! Records are read from the job's journal by their number, which is the event's id. So a client
 //! resumes without a gap or a repeat, even after the server's death, and can never stall a job.
-use super::call::Call;
+use super::{
+    call::Call,
+    released_cli::{self, JournalTranslator},
+};
 use crate::{
     http::reply::{EventSender, KEEP_ALIVE, Reply},
     json::task_with_reason,
@@ -43,6 +46,8 @@ const SETTLE: Duration = Duration::from_millis(20);
 enum Form {
     /// As they are stored.
     Journal,
+    /// As the command line of 1d9d2f63 can read them.
+    Released(JournalTranslator),
     /// As `--output json` prints them, at a verbosity. This needs the fold of all earlier records.
     Events(u8, Option<Box<JobView>>),
 }
@@ -64,7 +69,11 @@ struct TaskStream {
 }
 
 pub(super) async fn journal(call: Call) -> Result<Reply, Problem> {
-    open(call, Form::Journal).await
+    let form = match released_cli::is_caller(&call) {
+        true => Form::Released(JournalTranslator::default()),
+        false => Form::Journal,
+    };
+    open(call, form).await
 }
 
 pub(super) async fn events(call: Call) -> Result<Reply, Problem> {
@@ -123,7 +132,7 @@ impl TaskStream {
                 let moved = |it: Problem| Problem { status: StatusCode::SERVICE_UNAVAILABLE, ..it };
                 self.state.prefer_runner(&task).map_err(moved)?;
             }
-            let json = json!(task_with_reason(&self.state, &task));
+            let mut json = json!(task_with_reason(&self.state, &task));
             // A new client learns of the task before its job, and of its end after the job's.
             if self.sent_task.is_null() {
                 self.add_task(&json);
@@ -136,6 +145,9 @@ impl TaskStream {
             }
             self.add_task(&json);
             if is_last {
+                if let Form::Released(translator) = &self.form {
+                    translator.add_findings(&mut json);
+                }
                 self.sender.add("end", None, &json);
             } else if kept_alive.elapsed() >= KEEP_ALIVE {
                 self.sender.add_keep_alive();
@@ -233,6 +245,14 @@ impl TaskStream {
     }
 
     fn add_record(&mut self, record: &JournalEntry) -> Result<(), Problem> {
+        if let Form::Released(translator) = &mut self.form {
+            let older = translator.translate(record)?;
+            if self.next >= self.first_wanted {
+                let line = encode(&older).map_err(Problem::storage)?;
+                self.sender.add("record", Some(self.next), line);
+            }
+            return Ok(());
+        }
         let Form::Events(verbosity, view) = &mut self.form else {
             self.sender.add("record", Some(self.next), encode(record).map_err(Problem::storage)?);
             return Ok(());

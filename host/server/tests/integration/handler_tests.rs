@@ -19,6 +19,7 @@ mod logins;
 mod pages;
 mod permissions;
 mod proxies;
+mod released_cli;
 mod scopes;
 mod server_backup;
 mod sign_on;
