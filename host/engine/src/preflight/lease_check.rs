@@ -166,7 +166,7 @@ impl LeaseSettings {
     ) -> Option<LeaseConfig> {
         let created = &view.definition;
         needs_lease(created).then(|| {
-            let (owner, host) = operator.split_once('@').unwrap_or((operator, ""));
+            let (owner, host) = split_operator(operator).unwrap_or((operator, ""));
             let holder = LeaseHolder {
                 job: created.job.clone(),
                 owner: owner.into(),
@@ -192,16 +192,18 @@ impl LeaseSettings {
     }
 }
 
+/// Splits `USER@HOST`. The user may be an e-mail address.
+fn split_operator(operator: &str) -> Option<(&str, &str)> {
+    operator.rsplit_once('@')
+}
+
 /// Returns the holder's job if it last ran on this machine and no process runs it now. Its lease
 /// may stay on nodes for a while, and blocks nobody.
 async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
     let LeaseHolder { job, host, .. } = &tenant.holder;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
     // On another machine the store may be a copy, whose locks say nothing. Long names are cut.
-    let is_here = session
-        .caller
-        .operator()
-        .split_once('@')
+    let is_here = split_operator(&session.caller.operator())
         .is_some_and(|(_, here)| here.starts_with(&**host));
     // In a shared store, only the leader of the cluster's pool runs its jobs.
     let is_ours = is_here || session.shared_store().is_some();
@@ -301,4 +303,17 @@ pub(crate) async fn lease_notes(
     let unfit =
         faults.into_iter().filter(|fault| fault.kind == quorate_ports::TransportErrorKind::Node);
     held.chain(unfit.map(|fault| format!("cannot store the cluster lock on {fault}"))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::split_operator;
+
+    /// Otherwise the lease of a person's ended job would seem to come from another machine.
+    #[test]
+    fn host_does_not_depend_on_the_user() {
+        for user in ["ci", "ann@example.com", "ann@example.com/ci"] {
+            assert_eq!(split_operator(&format!("{user}@ops1")), Some((user, "ops1")));
+        }
+    }
 }
