@@ -57,6 +57,12 @@ async fn backup_is_complete_only_with_every_node() {
     let listed = backups(&env, &store, &["list"]).await.code(0).assert_stdout("m   1/2    -  ");
     listed.assert_stderr(&format!("`quorate continue {job} ")).assert_stderr("the missing nodes");
     backups(&env, &store, &["purge", "--keep-last", "1"]).await.code(0).assert_stdout("removed 0");
+    env.install_program("date", r#"exec /bin/date -d '3 days ago' "$@""#);
+    let skewed = backups(&env, &store, &["purge", "--keep-last", "1"]).await;
+    skewed.code(3).assert_stderr("ahead of the nodes' clocks");
+    for node in 0..2 {
+        fs::remove_file(env.sim.home(node).with_file_name("bin").join("date")).unwrap();
+    }
 
     fs::remove_file(outage).unwrap();
     let retry = env.run_cli(&["continue", &job, "--retry-failed"]).await;

@@ -153,6 +153,7 @@ pub(crate) async fn run_preflight(
     let created = &prepared.created;
     let (topology, hosts) = (&created.topology, created.hosts.as_slice());
     let context = PreflightContext {
+        now: session.clock.now(),
         caller: &session.caller,
         logins,
         cluster,

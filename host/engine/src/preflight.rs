@@ -9,13 +9,13 @@ mod returning_nodes;
 pub(crate) mod unchecked_joins;
 
 use crate::{
-    Caller, EngineError,
+    Caller, EngineError, SystemClock,
     access::stored_spec::stored_spec,
     preflight::{lease_check::shared_directory, open_file_limit::prepare_connections},
 };
 use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
-use quorate_ports::{Cluster, LoginTransport, NodeKey};
+use quorate_ports::{Clock, Cluster, LoginTransport, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{PreflightOptions, run_preflight, try_nodetool};
 use quorate_schedule::{
@@ -70,6 +70,8 @@ pub(crate) fn allows_long_down(created: &JobDefinition) -> Result<bool, EngineEr
 #[derive(Clone)]
 pub(crate) struct PreflightContext<'a> {
     pub(crate) caller: &'a Caller,
+    /// The job's time when the checks begin. On a server, it may differ from the machine's.
+    pub(crate) now: u64,
     pub(crate) logins: &'a Arc<dyn LoginTransport>,
     pub(crate) cluster: &'a Arc<dyn Cluster>,
     pub(crate) topology: &'a Topology,
@@ -201,8 +203,9 @@ impl PreflightContext<'_> {
         if created.policy.stages.iter().any(|stage| stage.planned.removes_backups) {
             let samples = nodes.difference(&down).take(MAX_CLOCK_SAMPLES).copied().collect();
             let report = self.probe_nodes(&samples, BTreeSet::new(), false, None).await?;
+            let offset_ms = self.now as i64 - SystemClock::default().wall_now() as i64;
             let probes = report.nodes.iter().filter_map(|checked| checked.probe.as_ref().ok());
-            purge_clock::check(probes.filter_map(|probe| probe.clock_skew))?;
+            purge_clock::check(probes.filter_map(|probe| probe.clock_skew), offset_ms)?;
         }
         if restarts || hides_restarts(created)? {
             nodes.extend(never_skipped);

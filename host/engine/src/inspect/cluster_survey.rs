@@ -382,6 +382,7 @@ impl ClusterSurvey {
         let node_count = counted(nodes.len(), "node");
         self.caller.report(&format!("checking {node_count} of {}", topology.cluster));
         let context = PreflightContext {
+            now,
             caller: &self.caller,
             logins: &self.logins,
             cluster: &self.cluster,

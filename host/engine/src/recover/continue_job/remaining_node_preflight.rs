@@ -124,6 +124,7 @@ pub(super) async fn run_preflight(
     let caller = &session.caller;
     let lease_dir = stored_login(&view.definition)?.lease_dir;
     let context = PreflightContext {
+        now: session.clock.now(),
         caller,
         logins,
         cluster,
