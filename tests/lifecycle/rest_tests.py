@@ -70,7 +70,7 @@ def rest_only(lab: Lab) -> None:
     with mirror(lab) as install, server.running(listen="127.0.0.1"):
         admin = server.admin
         admin.request("PUT", "templates/small", template(lab, install)).expect(201)
-        ann = admin.create_token("ann", "operator", labels=LABELS, allow_cql=True)
+        ann = admin.create_token("ann", "operator", labels=LABELS, allow_cql=True, person="ann")
         arguments = {"name": NAME, "new-machines": "1 zones=a", "cassandra-version": lab.installation.version}
         body = {"request": {"command": "create", "arguments": arguments | {"num-tokens": "4"}}, "fail_fast": True}
         task = ann.request("POST", "templates/small/clusters", body).expect(202).json["tasks"][0]["id"]

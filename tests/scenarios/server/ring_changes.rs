@@ -113,7 +113,8 @@ async fn cluster_from_template_survives_crash_and_is_deleted() {
     let grown = server.run("grow -c shop --new-machines 1").await;
     grown.code(2).assert_stderr("template small allows 1");
 
-    fs::write(&token, server.run("token create ann --role operator").await.code(0).out).unwrap();
+    let create = "token create ann --role operator --person ann";
+    fs::write(&token, server.run(create).await.code(0).out).unwrap();
     let line = "delete -c shop --confirm shop --delete-machines --yes-through delete-machines";
     let task = server.run(&format!("{line} --detach")).await.code(0).out;
     let approve = format!("queue approve {}", task.trim());

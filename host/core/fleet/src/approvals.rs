@@ -17,11 +17,6 @@ fn may_be_same(one: &str, other: &str) -> bool {
 }
 
 impl Token {
-    /// Returns the people who could use this caller's secret.
-    fn holders(&self) -> BTreeSet<String> {
-        self.owner.makers.iter().cloned().chain([person_of(&self.name).to_owned()]).collect()
-    }
-
     /// Returns the approval that this caller needs for flags that weaken a safety check.
     pub(crate) fn approval_for(&self, flags: Vec<String>) -> Option<Approval> {
         (!flags.is_empty() && self.role != Role::Admin)
@@ -77,15 +72,28 @@ impl Task {
         let has_asked = |holder: &String| {
             self.requesters.iter().chain([requested_by]).any(|other| may_be_same(holder, other))
         };
-        let Some(person) = caller.holders().into_iter().find(has_asked) else { return Ok(()) };
-        let message = match person_of(requested_by) == person_of(&caller.name) {
+        // Teams that name no people approve with any other token, unless even an admin must ask.
+        let holders = match self.requesters.is_empty() && caller.owner.person.is_none() {
+            true => BTreeSet::from([caller.name.clone()]),
+            false => caller.holders(),
+        };
+        let Some(person) = holders.into_iter().find(has_asked) else { return Ok(()) };
+        let is_own = person_of(requested_by) == person_of(&caller.name);
+        let message = match is_own {
             true => "you cannot approve your own request".into(),
             false => format!(
                 "{} cannot approve a request of {requested_by}: {person} could act as both",
                 caller.name
             ),
         };
-        let hint = format!("ask a colleague to run `{}`", self.approve_command());
+        let mut hint = format!("ask a colleague to run `{}`", self.approve_command());
+        if !is_own {
+            let maker = match caller.owner.person {
+                Some(_) => "that another admin has created",
+                None => "from `quorate token create --person`",
+            };
+            hint += &format!(", with single sign-on or with a token {maker}");
+        }
         Err(Refusal::forbidden("own-task", message, &hint))
     }
 

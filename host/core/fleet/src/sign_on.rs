@@ -7,6 +7,11 @@ use crate::{
 };
 
 impl PersonLogin {
+    /// Returns `true` if it has rights that these groups do not give.
+    pub fn is_outdated(&self, groups: &[Group]) -> bool {
+        self.groups.iter().any(|group| !groups.contains(group))
+    }
+
     /// Returns the record that ends this login.
     pub fn end(&self) -> Record {
         let (person, digest) = (self.person.clone(), Some(self.digest.clone()));
@@ -22,8 +27,7 @@ impl People {
 
     /// Returns the records that end the logins with rights that these groups no longer give.
     pub fn end_outdated_logins(&self, groups: &[Group]) -> Vec<Record> {
-        let is_outdated =
-            |login: &&PersonLogin| login.groups.iter().any(|group| !groups.contains(group));
+        let is_outdated = |login: &&PersonLogin| login.is_outdated(groups);
         self.logins.values().filter(is_outdated).map(PersonLogin::end).collect()
     }
 }

@@ -48,9 +48,10 @@ pub struct Group {
 /// The people behind a token.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owner {
-    /// The person to whom it belongs. A token without one counts as a person of its own.
+    /// The person to whom it belongs.
     pub person: Option<String>,
     /// The people who have created it, or the tokens that led to it. They could know its secret.
+    /// A token without a person has the names of those tokens instead.
     pub makers: BTreeSet<String>,
     /// The groups of a login that has several, strongest first.
     #[serde(skip)]
@@ -59,7 +60,7 @@ pub struct Owner {
 
 impl Owner {
     fn is_unknown(&self) -> bool {
-        self.person.is_none()
+        self.person.is_none() && self.makers.is_empty()
     }
 }
 
@@ -115,10 +116,19 @@ impl Token {
         Self { name: prefix.unwrap_or_default() + &self.name, ..self.clone() }
     }
 
+    /// Returns the names of all who could use this caller's secret.
+    pub(crate) fn holders(&self) -> BTreeSet<String> {
+        self.owner.makers.iter().cloned().chain([person_of(&self.name).to_owned()]).collect()
+    }
+
     /// Returns the owner of a token that this caller creates; by default, the caller's person.
     pub fn owner_of_new_token(&self, person: Option<String>) -> Owner {
         let own = &self.owner;
-        let makers = own.makers.iter().chain(&own.person).cloned().collect();
+        let makers = match (&own.person, &person) {
+            // Every token descends from the first, so that one must be able to name people.
+            (None, Some(_)) => BTreeSet::new(),
+            (Some(_), _) | (None, None) => self.holders(),
+        };
         Owner { person: person.or_else(|| own.person.clone()), makers, groups: Vec::new() }
     }
 

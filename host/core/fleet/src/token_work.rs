@@ -31,9 +31,25 @@ impl TokenWork<'_> {
     }
 }
 
+impl Token {
+    /// Returns the name that selects a stored token's work, and not all work of its person.
+    pub fn author_name(&self) -> String {
+        match self.owner.person.as_ref() == Some(&self.name) {
+            true => self.to_caller().name,
+            false => self.name.clone(),
+        }
+    }
+}
+
 impl Fleet {
     /// Returns the work of a token or a person. The token need not exist any more.
     pub fn work_of(&self, name: &str) -> TokenWork<'_> {
+        // Only a person's name can be an address, and it is stored in lower case.
+        let name = &if name.contains('@') && !name.contains('/') {
+            name.to_ascii_lowercase()
+        } else {
+            name.to_owned()
+        };
         let all = self.schedules.values();
         let schedules = Vec::from_iter(all.filter(|schedule| is_author(&schedule.by, name)));
         let is_own = |task: &&Task| {

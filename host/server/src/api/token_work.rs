@@ -5,7 +5,7 @@ use crate::{
     json::{schedule_json, task_json},
     problem::Problem,
 };
-use quorate_fleet::{Fleet, Record};
+use quorate_fleet::{Fleet, Record, Token};
 use quorate_rest as rest;
 
 /// Answers with somebody's work. `pause` has the records that are about to pause it.
@@ -38,6 +38,7 @@ pub(super) async fn revoke(call: Call) -> Result<Reply, Problem> {
     let (name, pauses) = (call.name().to_owned(), call.query.switch("pause") == Some(true));
     call.commit(move |fleet, caller, now| {
         let mut records = revocation(fleet, &name, now)?;
+        let name = fleet.tokens.get(&name).map_or(name, Token::author_name);
         let pause = pauses.then(|| fleet.pause_work_of(caller, &name)).transpose()?;
         let reply = answer(fleet, &name, pause.as_deref(), now);
         records.extend(pause.unwrap_or_default());

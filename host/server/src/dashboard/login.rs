@@ -9,7 +9,7 @@ use crate::{
     api::{Api, too_many},
     http::{listener::Peer, rate_limit::RateLimit, reply::Reply},
     problem::Problem,
-    requests::tokens::{authenticate, random_text, stored_token},
+    requests::tokens::{accepts_login, authenticate, random_text, stored_token},
     state::State,
     store::digest::sha256_hex,
 };
@@ -36,7 +36,7 @@ pub(super) fn cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)>
 fn caller_of(state: &State, digest: &str) -> Option<Token> {
     let (fleet, now) = (state.fleet(), state.now());
     match fleet.people.login(LoginKind::Browser, digest, now) {
-        Some(login) => Some(login.to_caller()),
+        Some(login) => accepts_login(state, login).then(|| login.to_caller()),
         None => fleet.token_of_login(digest, now).map(Token::to_caller),
     }
 }

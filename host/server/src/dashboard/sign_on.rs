@@ -36,16 +36,18 @@ fn cookie_name(origin: &str, state: &str) -> String {
     format!("{prefix}quorate_attempt_{state:.8}")
 }
 
+/// Returns the `Set-Cookie` value for an attempt's cookie.
+fn attempt_cookie(attempt: &Attempt, value: &str, seconds: u32) -> String {
+    let name = cookie_name(&attempt.origin, &attempt.state());
+    let secure = if attempt.origin.starts_with("https:") { "; Secure" } else { "" };
+    format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
+}
+
 async fn begin(sign_on: &SignOn, origin: String, next: &str) -> Result<Reply, Problem> {
     let attempt = Attempt { secret: random_text()?, origin };
     let next = if next.len() <= MAX_NEXT_BYTES { next } else { "/" };
-    let cookie = format!(
-        "{}={}.{}; Path=/; Max-Age={ATTEMPT_SECONDS}; HttpOnly; SameSite=Lax{}",
-        cookie_name(&attempt.origin, &attempt.state()),
-        attempt.secret,
-        BASE64URL_NOPAD.encode(next.as_bytes()),
-        if attempt.origin.starts_with("https:") { "; Secure" } else { "" },
-    );
+    let value = format!("{}.{}", attempt.secret, BASE64URL_NOPAD.encode(next.as_bytes()));
+    let cookie = attempt_cookie(&attempt, &value, ATTEMPT_SECONDS);
     let url = sign_on.ask(move |provider| provider.begin(&attempt)).await?;
     let reply = Reply::no_content().status(StatusCode::SEE_OTHER);
     Ok(reply.header("location", url).header("set-cookie", cookie))
@@ -90,10 +92,13 @@ impl Logins {
                 let (error, text) = (query.text("error"), query.text("error_description"));
                 refused("login-denied", &format!("the provider answers {error}: {text}"))
             })?;
+            // The state is now in the browser's history, so it must not work again (RFC 9700).
+            let removal = attempt_cookie(&attempt, "", 0);
             let person = sign_on.ask(move |provider| provider.finish(&attempt, code)).await?;
             let (secret, lifetime_ms) = self.admit(sign_on, person, peer).await?;
             self.end_earlier_logins(headers).await?;
-            Ok(redirect(next).header("set-cookie", self.cookie(&origin, &secret, lifetime_ms)))
+            let login = self.cookie(&origin, &secret, lifetime_ms);
+            Ok(redirect(next).header("set-cookie", login).header("set-cookie", removal))
         };
         match step.await {
             Ok(reply) => Ok(reply),

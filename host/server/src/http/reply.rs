@@ -70,7 +70,15 @@ impl Reply {
 
     /// Returns an object, with its keys in alphabetical order.
     pub(crate) fn json(object: &impl Serialize) -> Self {
-        Self::bytes("application/json", format!("{}\n", json!(object)))
+        Self::sorted_json(&json!(object))
+    }
+
+    /// Like [`json`](Self::json), but makes no copy. The keys must be in order already.
+    pub(crate) fn sorted_json(object: &impl Serialize) -> Self {
+        match serde_json::to_string(object) {
+            Ok(text) => Self::bytes("application/json", text + "\n"),
+            Err(_) => Problem::internal().into(),
+        }
     }
 
     pub(crate) fn no_content() -> Self {
@@ -112,7 +120,11 @@ impl Reply {
         for (name, value) in self.headers {
             // The values are the server's own, and have no control characters.
             if let Ok(value) = HeaderValue::try_from(value) {
-                headers.insert(name, value);
+                if name == "set-cookie" {
+                    headers.append(name, value);
+                } else {
+                    headers.insert(name, value);
+                }
             }
         }
         response

@@ -16,11 +16,25 @@ async fn end_outdated_logins(state: &Arc<State>, groups: Vec<Group>) {
     }
 }
 
+/// Runs on a server without `--sso`. It ends the logins, unless other servers may be using them.
+async fn watch_foreign_logins(state: &Arc<State>) {
+    if !state.is_shared() {
+        end_outdated_logins(state, Vec::new()).await;
+        return std::future::pending().await;
+    }
+    loop {
+        let has_logins = state.fleet().people.logins(state.now()).next().is_some();
+        let text = "this server refuses the people who have logged in by single sign-on; start it \
+                    with --sso FILE, or end their logins with `quorate logout --person NAME`";
+        state.set_alarm(AlarmKind::LoginProvider, has_logins.then(|| text.into()));
+        sleep(CHECK_INTERVAL).await;
+    }
+}
+
 /// Runs until it is dropped.
 pub(crate) async fn run(state: Arc<State>) {
     let Some(sign_on) = &state.options.sign_on else {
-        end_outdated_logins(&state, Vec::new()).await;
-        return std::future::pending().await;
+        return watch_foreign_logins(&state).await;
     };
     let (mut reloads, mut is_new, mut has_failed) = (sign_on.current.subscribe(), true, false);
     loop {

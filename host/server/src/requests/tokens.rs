@@ -8,7 +8,7 @@ use crate::{
 use data_encoding::BASE64URL_NOPAD;
 use hyper::StatusCode;
 use quorate_engine::EngineError;
-use quorate_fleet::{Fleet, LoginKind, Record, Role, Token};
+use quorate_fleet::{Fleet, LoginKind, PersonLogin, Record, Role, Token};
 use quorate_rest::LOGIN_PREFIX;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::{path::PathBuf, sync::Arc};
@@ -107,13 +107,33 @@ pub(crate) fn authenticate(
     }
 }
 
+/// Returns `true` if this server's own file gives the rights of a login. Another server may have
+/// made the login, or the journal may have failed to record its end.
+pub(crate) fn accepts_login(state: &State, login: &PersonLogin) -> bool {
+    let sign_on = state.options.sign_on.as_ref();
+    sign_on.is_some_and(|sign_on| !login.is_outdated(&sign_on.provider().config.groups))
+}
+
+/// Refuses a caller from `quorate login` whose login this server does not accept.
+pub(crate) fn check_login(state: &State, caller: Token) -> Result<Token, Problem> {
+    let fleet = state.fleet();
+    let login = fleet.people.login(LoginKind::CommandLine, &caller.digest, caller.created_at);
+    if login.is_none_or(|login| accepts_login(state, login)) {
+        return Ok(caller);
+    }
+    let text = "this server has no single sign-on, or other settings for your groups";
+    let hint = "run `quorate login`, or ask an admin to give all servers the same --sso FILE";
+    Err(Problem::new(StatusCode::UNAUTHORIZED, "wrong-token", text, hint))
+}
+
 /// Returns `true` if a token that was authenticated earlier still exists and has not expired.
 pub(crate) fn is_still_valid(state: &State, token: &Token) -> bool {
     let (fleet, now) = (state.fleet(), state.now());
     stored_token(&fleet, token).is_some_and(|stored| stored.is_valid(now))
         || [LoginKind::CommandLine, LoginKind::Browser]
             .iter()
-            .any(|kind| fleet.people.login(*kind, &token.digest, now).is_some())
+            .filter_map(|kind| fleet.people.login(*kind, &token.digest, now))
+            .any(|login| accepts_login(state, login))
 }
 
 /// Returns a caller's token under its own name; `None` for a login, or if it was revoked.

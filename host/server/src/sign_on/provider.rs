@@ -1,13 +1,13 @@
 //! The code flow with PKCE. Every function that asks the provider blocks.
 //!
-//! Each step reads the provider's metadata and keys anew. Logins are rare, and so a new key works
-//! at once, and a withdrawn one no longer does.
+//! Anybody can begin a login, so that uses the metadata of the last check. The keys are read anew
+//! for each ID token: a new key works at once, and a withdrawn one no longer does.
 use super::{
     claims::Claims,
     config::{Config, read_text},
     transport::Transport,
 };
-use crate::problem::Problem;
+use crate::{live::lock, problem::Problem};
 use data_encoding::BASE64URL_NOPAD;
 use hyper::StatusCode;
 use openidconnect::{
@@ -27,7 +27,10 @@ use serde_json::{Map, Value, json};
 use std::{
     error::Error,
     path::Path,
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 type Client = CoreClient<
@@ -78,6 +81,8 @@ pub(crate) struct Provider {
     pub(crate) config: Config,
     secret: Option<ClientSecret>,
     transport: Transport,
+    /// The result of the last discovery; `None` if it failed.
+    metadata: Mutex<Option<CoreProviderMetadata>>,
     /// The provider has refused the client's secret, and nobody has logged in since.
     is_client_refused: AtomicBool,
 }
@@ -129,13 +134,21 @@ impl Provider {
                 .map(|name| Some(path.parent()?.join(name.as_ref()?)));
             let secret = secret_file.as_deref().map(read_secret).transpose()?;
             let transport = Transport::new(config.issuer.url(), ca_file.as_deref())?;
-            Ok(Self { config, secret, transport, is_client_refused: AtomicBool::new(false) })
+            let (metadata, is_client_refused) = (Mutex::new(None), AtomicBool::new(false));
+            Ok(Self { config, secret, transport, metadata, is_client_refused })
         };
         read().map_err(|why| EngineError::usage(format!("--sso {}: {why}", path.display())))
     }
 
     fn discover(&self) -> Result<CoreProviderMetadata, Problem> {
-        CoreProviderMetadata::discover(&self.config.issuer, &self.transport).map_err(failed)
+        let found = CoreProviderMetadata::discover(&self.config.issuer, &self.transport);
+        *lock(&self.metadata) = found.as_ref().ok().cloned();
+        found.map_err(failed)
+    }
+
+    fn last_metadata(&self) -> Result<CoreProviderMetadata, Problem> {
+        let last = lock(&self.metadata).clone();
+        last.map_or_else(|| self.discover(), Ok)
     }
 
     /// Checks that people can log in, as far as that shows without one of them.
@@ -147,8 +160,7 @@ impl Provider {
         }
     }
 
-    fn client(&self, attempt: &Attempt) -> Result<Client, Problem> {
-        let metadata = self.discover()?;
+    fn client(&self, attempt: &Attempt, metadata: CoreProviderMetadata) -> Result<Client, Problem> {
         let takes_basic = metadata
             .token_endpoint_auth_methods_supported()
             .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
@@ -164,7 +176,7 @@ impl Provider {
         let (state, nonce) = (CsrfToken::new(attempt.state()), attempt.nonce());
         let scopes = self.config.scopes.iter().filter(|scope| *scope != "openid");
         let (url, ..) = self
-            .client(attempt)?
+            .client(attempt, self.last_metadata()?)?
             .authorize_url(CoreAuthenticationFlow::AuthorizationCode, move || state, move || nonce)
             .add_scopes(scopes.cloned().map(Scope::new))
             .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&attempt.verifier()))
@@ -178,7 +190,7 @@ impl Provider {
         attempt: &Attempt,
         code: String,
     ) -> Result<(Identity, Claims), Problem> {
-        let client = self.client(attempt)?;
+        let client = self.client(attempt, self.last_metadata()?)?;
         let request = client.exchange_code(AuthorizationCode::new(code)).map_err(failed)?;
         let tokens = match request.set_pkce_verifier(attempt.verifier()).request(&self.transport) {
             Ok(tokens) => tokens,
@@ -193,6 +205,7 @@ impl Provider {
         self.is_client_refused.store(false, Ordering::Relaxed);
         let wrong = |why: &str| refused("wrong-id-token", &format!("invalid ID token: {why}"));
         let token = tokens.id_token().ok_or_else(|| wrong("the provider has sent none"))?;
+        let client = self.client(attempt, self.discover()?)?;
         let verified = token.claims(&client.id_token_verifier(), &attempt.nonce());
         let subject = verified.map_err(|error| wrong(&with_causes(&error)))?.subject();
         if subject.is_empty() {

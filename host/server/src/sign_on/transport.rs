@@ -75,3 +75,51 @@ impl SyncHttpClient for Transport {
         Ok(HttpResponse::from_parts(head, bytes))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rustls::{ServerConfig, ServerConnection, StreamOwned, pki_types::PrivateKeyDer};
+    use std::{
+        io::{BufRead, BufReader, Write},
+        net::TcpListener,
+    };
+
+    fn answer(listener: &TcpListener, tls: Arc<ServerConfig>) -> io::Result<()> {
+        let stream = StreamOwned::new(ServerConnection::new(tls).unwrap(), listener.accept()?.0);
+        let mut reader = BufReader::new(stream);
+        while reader.read_line(&mut String::new())? > 2 {}
+        reader.get_mut().write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}")?;
+        reader.get_mut().flush()
+    }
+
+    #[test]
+    fn https_trusts_only_the_ca_file() {
+        let [own, other] =
+            [(); 2].map(|()| rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap());
+        let key = PrivateKeyDer::Pkcs8(own.signing_key.serialize_der().into());
+        let tls = ServerConfig::builder_with_provider(Arc::new(quorate_tls::crypto_provider()));
+        let tls = tls.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+        let tls = Arc::new(tls.with_single_cert(vec![own.cert.der().clone()], key).unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("https://{}/", listener.local_addr().unwrap());
+        let server = std::thread::spawn(move || [(); 2].map(|()| answer(&listener, tls.clone())));
+        let get = |pem: &str, target: &str| -> Result<Vec<u8>, String> {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(&file, pem).unwrap();
+            let transport = Transport::new(&Url::parse(&url).unwrap(), Some(file.path()))?;
+            let request = hyper::Request::get(target).body(Vec::new()).unwrap();
+            Ok(transport.call(request).map_err(|error| error.to_string())?.into_body())
+        };
+        assert_eq!(get(&own.cert.pem(), &url).unwrap(), b"{}");
+        for (pem, target, cause) in [
+            (other.cert.pem(), url.clone(), "invalid peer certificate"),
+            (own.cert.pem(), url.replace("https", "http"), "must use https"),
+            (own.signing_key.serialize_pem(), url.clone(), "expected a certificate"),
+        ] {
+            let error = get(&pem, &target).unwrap_err();
+            assert!(error.contains(cause), "{error}");
+        }
+        assert!(matches!(server.join().unwrap(), [Ok(()), Err(_)]));
+    }
+}

@@ -81,6 +81,44 @@ fn second_token_is_no_second_person() {
 }
 
 #[test]
+fn token_without_person_counts_as_its_maker_only_in_deletions() {
+    let fleet = fleet_of(&["a"]);
+    let stored = |token: Token| -> Token { from_json(json!(token)) };
+    let child = stored(made_by(&admin(), "child", Role::Admin, None));
+    let [one, two] = ["one", "two"].map(|name| stored(made_by(&child, name, Role::Operator, None)));
+    let forced = from_json(json!({ "command": "status", "force": true }));
+    let tasks = fleet.submit(&one, submission("a", forced, LIGHT), START).unwrap();
+    for approver in [&two, &child, &admin()] {
+        fleet.approve(approver, &tasks[0], None).unwrap();
+    }
+    let family = [admin(), child, one, two];
+    for asker in &family {
+        let tasks = fleet.submit(asker, submission("a", request("delete"), LIGHT), START);
+        let mut task = tasks.unwrap().remove(0);
+        task.require_second_person(asker, "deleting");
+        for approver in &family {
+            assert_eq!(fleet.approve(approver, &task, None).unwrap_err().code, "own-task");
+        }
+        fleet.approve(&made_by(&admin(), "t", Role::Operator, Some("bob")), &task, None).unwrap();
+        fleet.approve(&token("from-earlier-release", Role::Operator), &task, None).unwrap();
+    }
+}
+
+#[test]
+fn work_of_token_excludes_that_of_its_person() {
+    let mut fleet = fleet_of(&["a"]);
+    for (name, person) in [("ann", "ann"), ("ci", "ann"), ("t", "bob@x")] {
+        let caller = made_by(&admin(), name, Role::Operator, Some(person));
+        let tasks = fleet.submit(&caller, submission("a", request("status"), LIGHT), START);
+        fleet.apply(&Record::TaskQueued(Box::new(tasks.unwrap().remove(0))), START);
+    }
+    let owner = admin().owner_of_new_token(Some("ann".into()));
+    let own = Token { owner, ..token("ann", Role::Operator) }.author_name();
+    let counts = [own.as_str(), "ann", "Bob@X"].map(|name| fleet.work_of(name).tasks.len());
+    assert_eq!(counts, [1, 2, 1]);
+}
+
+#[test]
 fn admin_cannot_make_a_second_person() {
     let fleet = fleet_of(&["a"]);
     let [ann, bob] = ["ann", "bob"].map(|name| made_by(&admin(), "t", Role::Admin, Some(name)));

@@ -114,7 +114,7 @@ fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, P
     let (fleet, now) = (context.state.fleet(), context.state.now());
     let rows = html! {
         @for token in fleet.tokens.values() {
-            (row(token, &token_work::warning(&fleet, &token.name), now))
+            (row(token, &token_work::warning(&fleet, &token.author_name()), now))
         }
     };
     let creation = html! {

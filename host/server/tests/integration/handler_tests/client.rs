@@ -49,7 +49,7 @@ pub(super) struct Answer {
     request: String,
     /// 0 if the server closed the connection without an answer.
     pub(super) status: u16,
-    head: String,
+    pub(super) head: String,
     pub(super) body: String,
 }
 

@@ -61,6 +61,7 @@ impl IdentityProvider {
         let [x, y] = [&point[1..33], &point[33..]].map(|bytes| BASE64URL_NOPAD.encode(bytes));
         let url = |path: &str| format!("{}{path}", self.url);
         let body = match (head.split(' ').nth(1), code) {
+            (_, Some((_, code))) if code == "invalid_client" => json!({ "error": code }),
             (_, Some((_, code))) => {
                 json!({ "access_token": "a", "token_type": "Bearer", "id_token": code })
             }
@@ -75,8 +76,10 @@ impl IdentityProvider {
                 "id_token_signing_alg_values_supported": ["ES256", "none"],
             }),
         };
+        let status = if body["error"].is_null() { "200 OK" } else { "401 Unauthorized" };
         let body = body.to_string();
-        let head = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-type: application/json";
+        let head =
+            format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-type: application/json");
         write!(connection, "{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
     }
 }

@@ -128,7 +128,46 @@ fn callback_refuses_wrong_tokens_and_other_browsers() {
     // The user info is about the subject `thin`.
     setup.finish(&attempt, json!({ "groups": null })).expect(503).contains("Invalid subject");
     assert!(setup.server.admin().items("people").is_empty());
-    setup.finish(&attempt, json!({ "groups": null, "sub": "thin" })).expect(303);
+    let done = setup.finish(&attempt, json!({ "groups": null, "sub": "thin" })).expect(303);
+    let name = attempt.cookie.split_once('=').unwrap().0;
+    assert!(done.head.contains(&format!("{name}=; Path=/; Max-Age=0")), "{}", done.head);
+}
+
+#[test]
+fn beginning_a_login_does_not_ask_the_provider() {
+    let setup = Setup::start(|_| {});
+    setup.begin();
+    let _stalled_provider = setup.provider.key.lock().unwrap();
+    setup.stranger().call("GET /login/sso").expect(303);
+}
+
+#[test]
+fn refused_client_raises_alarm_until_a_login() {
+    let setup = Setup::start(|options| options.shared = None);
+    let has_alarm = || {
+        setup.server.skip_seconds(10);
+        setup.server.admin().items("alarms").iter().any(|alarm| alarm["kind"] == "login-provider")
+    };
+    setup.call_back(&setup.begin(), "invalid_client").expect(403).contains("invalid_client");
+    wait_for("the alarm", has_alarm);
+    setup.browser(json!({}));
+    wait_for("the alarm's end", || !has_alarm());
+}
+
+/// It ends them only if it has its database to itself.
+#[test]
+fn server_without_sign_on_refuses_logins() {
+    let mut setup = Setup::start(|_| {});
+    let (terminal, browser) = (setup.terminal(json!({})), setup.browser(json!({})));
+    let admin = setup.server.restart_without_sign_on();
+    admin.with_secret(&terminal.secret).call("GET me").problem(401);
+    setup.stranger().with("cookie", &browser.cookie).call("GET /").expect(303);
+    if setup.server.site().database.is_some() {
+        wait_for("the alarm", || admin.call("GET alarms").body.contains("--sso"));
+        assert_eq!(admin.items("people")[0]["logins"], 3);
+    } else {
+        wait_for("the logins' end", || admin.items("people")[0]["logins"] == 0);
+    }
 }
 
 #[test]
@@ -227,6 +266,7 @@ fn logins_end_by_logout_admin_or_changed_group() {
     bob.get("me");
     fs::write(&setup.file, settings.replace("'operator'", "'viewer'")).unwrap();
     setup.sign_on.reload().unwrap();
-    wait_for("the login's end", || bob.call("GET me").status == 401);
+    bob.call("GET me").problem(401);
+    wait_for("the login's end", || admin.items("people")[1]["logins"] == 0);
     eve.get("me");
 }

@@ -6,14 +6,17 @@ use super::{
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt};
 
-/// A provider that creates nothing. While the file `machine` exists, it lists one machine.
+/// A provider that creates nothing, and writes the requested name to `machine.asked`. While the
+/// file `machine` exists, it lists one machine with the name in that file.
 const PROVIDER: &str = r#"#!/bin/sh
-tag=$(sed -n 's/.*"tag": *"\([^"]*\)".*/\1/p')
-machine='{"name":"m","id":"i-1","zone":"a","state":"stopped","tag":"'$tag'"}'
+request=$(cat)
+field() { echo "$request" | sed -n 's/.*"'$1'": *"\([^"]*\)".*/\1/p'; }
+name=$(cat FILE 2>/dev/null)
+machine='{"name":"'$name'","id":"i-1","zone":"a","state":"stopped","tag":"'$(field tag)'"}'
 case $1 in
   list) [ -e FILE ] || machine=; echo "{\"machines\":[$machine]}" ;;
   delete) rm FILE; echo '{}' ;;
-  *) echo 'no quota' >&2; exit 69 ;;
+  *) field name >FILE.asked; echo 'no quota' >&2; exit 69 ;;
 esac
 "#;
 
@@ -43,8 +46,8 @@ fn deletion(name: &str) -> Value {
 fn start() -> (TestServer, Client) {
     let server = TestServer::start();
     add_template(&server);
-    let ann =
-        server.admin().create_token("ann", "operator", json!({ "labels": { "env": "prod" } }));
+    let options = json!({ "labels": { "env": "prod" }, "person": "ann" });
+    let ann = server.admin().create_token("ann", "operator", options);
     (server, ann)
 }
 
@@ -112,15 +115,24 @@ fn failed_creation_is_deleted_with_its_machines() {
     for answer in ann.submit_everywhere("new", &command("status")) {
         answer.problem(409).code("not-ready");
     }
-    for (change, status) in [("provider-tag", 422), ("ssh-username", 200)] {
+    for (change, status) in [("provider-tag", 422), ("seed-host", 422), ("ssh-username", 200)] {
         let settings = merged(&cluster["settings"], json!({ change: "other" }));
         let body = merged(&template_body(), json!({ "settings": settings }));
-        admin.with("if-match", "*").send("PUT clusters/new", &body).expect(status);
+        admin.with("if-match", "*").send("PUT clusters/new?check=false", &body).expect(status);
     }
     let cancel = json!({ "instruction": "cancel" });
     ann.send(&format!("POST tasks/{task}/instructions"), &cancel).expect(200);
 
-    fs::write(server.path("machine"), "").unwrap();
+    // The tag alone is no proof: a restored server would not know that the cluster has grown.
+    fs::write(server.path("machine"), "later").unwrap();
+    let task = admin.submit("new", deletion("new"));
+    ann.call(&format!("POST tasks/{task}/approve")).expect(200);
+    let refused = ann.finish(&task, "failed").to_string();
+    assert!(refused.contains("has no record of it"), "{refused}");
+    assert_eq!(ann.get("clusters/new")["state"], "creating");
+    assert!(server.path("machine").exists());
+
+    fs::rename(server.path("machine.asked"), server.path("machine")).unwrap();
     let task = admin.submit("new", deletion("new"));
     admin.call(&format!("POST tasks/{task}/approve")).problem(403).code("own-task");
     ann.call(&format!("POST tasks/{task}/approve")).expect(200);

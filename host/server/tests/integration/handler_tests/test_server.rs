@@ -288,6 +288,12 @@ impl TestServer {
         self.restart();
     }
 
+    pub(super) fn restart_without_sign_on(&mut self) -> Client {
+        self.stop();
+        self.options.sign_on = None;
+        self.restart()
+    }
+
     /// Returns all that a request can change.
     fn state(&self) -> Vec<Value> {
         let admin = self.admin();
