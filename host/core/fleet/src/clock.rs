@@ -1,7 +1,7 @@
 //! Finds the jumps of the server's clock. Times are milliseconds since 1970.
 //!
-//! The server cannot know which of two times was right. So it counts from the new one, and errs
-//! towards alarms and towards keeping data.
+//! The server cannot know which of two times was right. So it errs towards alarms and towards
+//! keeping data.
 use serde::{Deserialize, Serialize};
 
 const DAY_MS: u64 = 86_400_000;
@@ -18,6 +18,12 @@ const ALARM_MS: u64 = DAY_MS;
 
 /// The time for which a gap does not count towards the age of old data.
 const DOUBT_MS: u64 = 30 * DAY_MS;
+
+/// The time for which an unexplained jump back must last before the server follows it.
+const PROBATION_MS: u64 = DAY_MS;
+
+/// The start of 2025, when quorate did not exist. A clock that shows less was never set.
+const EARLIEST_MS: u64 = 20_089 * DAY_MS;
 
 /// Returns `true` if only a jump of the clock explains a stored time.
 pub fn is_from_the_future(at: u64, now: u64) -> bool {
@@ -102,6 +108,16 @@ impl ClockHistory {
     pub fn find_jump(&self, expected: Option<u64>, now: u64) -> Option<ClockJump> {
         let from = expected.unwrap_or_else(|| self.expected_at_start(now)).max(self.latest);
         (from.abs_diff(now) > MAX_STEP_MS).then_some(ClockJump { from, to: now })
+    }
+
+    /// Returns `true` if the server follows a jump that it has seen for `lasted_ms`. Until then,
+    /// its time runs on from `jump.from`.
+    ///
+    /// Following a clock that is behind would erase true successes, repeat slots and revive tokens.
+    /// So only a jump back that undoes a recent gap counts at once.
+    pub fn is_credible(&self, jump: ClockJump, lasted_ms: u64) -> bool {
+        let undoes_gap = jump.from <= jump.to + self.doubtful_ms(jump.from) + MAX_STEP_MS;
+        !jump.is_back() || jump.to >= EARLIEST_MS && (undoes_gap || lasted_ms >= PROBATION_MS)
     }
 
     /// Takes the time since the last record for downtime, unless it undoes the last jump back.

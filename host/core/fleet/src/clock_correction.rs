@@ -1,7 +1,11 @@
 //! Corrects the fleet's stored times after a jump of the clock.
 //!
 //! No success becomes younger, and no suspension or limit of self-healing ends sooner.
-use crate::{clock::ClockJump, fleet::Fleet, schedule::Schedule};
+use crate::{
+    clock::{CLOCK_TOLERANCE_MS, ClockJump},
+    fleet::Fleet,
+    schedule::Schedule,
+};
 
 fn correct_schedule(schedule: &mut Schedule, jump: ClockJump, earlier: Option<ClockJump>) {
     // If the clock returns from the past, the slots before it went there have their records.
@@ -15,6 +19,15 @@ fn correct_schedule(schedule: &mut Schedule, jump: ClockJump, earlier: Option<Cl
 }
 
 impl Fleet {
+    /// Ends a suspension. One that has run out long ago is kept, so that a correction renews it.
+    pub(crate) fn end_suspension(&mut self, name: &str, at: u64) {
+        let ended = self.clusters.get_mut(name).and_then(|cluster| cluster.suspension.take());
+        match ended.filter(|ended| ended.until < at.saturating_sub(CLOCK_TOLERANCE_MS)) {
+            Some(lapsed) => self.lapsed_suspensions.insert(name.into(), lapsed),
+            None => self.lapsed_suspensions.remove(name),
+        };
+    }
+
     pub(crate) fn correct_times(&mut self, jump: ClockJump) {
         let now = jump.to;
         let clamp = |at: &mut u64| *at = now.min(*at);
@@ -33,6 +46,10 @@ impl Fleet {
             {
                 suspension.since = jump.shift(suspension.since);
                 suspension.until = jump.shift(suspension.until);
+            }
+            let lapsed = self.lapsed_suspensions.get(&cluster.name);
+            if let Some(lapsed) = lapsed.filter(|old| (old.since..old.until).contains(&now)) {
+                cluster.suspension.get_or_insert_with(|| lapsed.clone());
             }
             cluster.health.values_mut().for_each(|health| clamp(&mut health.since));
             cluster.check_alarms.iter_mut().for_each(|alarm| clamp(&mut alarm.reported_at));

@@ -12,20 +12,35 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Sets the time of a server that starts. Call it before the first record.
 pub(crate) async fn start(state: &Arc<State>) -> Result<(), Problem> {
     let now = source_time(state).await?;
-    state.clock.set(now);
-    let decide = |fleet: &Fleet, now| {
-        Vec::from_iter(fleet.clock.find_jump(None, now).map(Record::ClockJumped))
-    };
-    state.record(decide).await
+    let history = state.fleet().clock;
+    let ignored = history.find_jump(None, now).filter(|jump| !history.is_credible(*jump, 0));
+    state.clock.set(ignored.map_or(now, |jump| jump.from));
+    state.record(|fleet, now| jump_records(fleet, None, now, 0)).await
+}
+
+fn jump_records(fleet: &Fleet, expected: Option<u64>, now: u64, lasted_ms: u64) -> Vec<Record> {
+    let jump = fleet.clock.find_jump(expected, now);
+    let credible = jump.filter(|jump| fleet.clock.is_credible(*jump, lasted_ms));
+    Vec::from_iter(credible.map(Record::ClockJumped))
+}
+
+/// A jump back that the server does not follow yet.
+#[derive(Clone, Copy)]
+struct Doubt {
+    /// The monotonic time at which the jump was first seen.
+    since: u64,
+    /// The time that the clock shows.
+    shown: u64,
 }
 
 /// Runs until it is dropped.
 pub(crate) async fn run(state: Arc<State>) {
+    let mut doubt = None;
     loop {
         crate::supervisor::begin_round(INTERVAL);
         // A database that fails has its own alarm, and the next round tries again.
-        let _ = follow_source(&state).await;
-        state.set_alarm(AlarmKind::Clock, alarm_text(&state));
+        let _ = follow_source(&state, &mut doubt).await;
+        state.set_alarm(AlarmKind::Clock, alarm_text(&state, doubt));
         tokio::time::sleep(INTERVAL).await;
     }
 }
@@ -39,7 +54,7 @@ async fn source_time(state: &State) -> Result<u64, Problem> {
     Ok(state.reader.query(query).await?.value()?)
 }
 
-async fn follow_source(state: &Arc<State>) -> Result<(), Problem> {
+async fn follow_source(state: &Arc<State>, doubt: &mut Option<Doubt>) -> Result<(), Problem> {
     let system = state.clock.system.clone();
     let asked_at = system.now();
     let time = source_time(state).await?;
@@ -48,35 +63,51 @@ async fn follow_source(state: &Arc<State>) -> Result<(), Problem> {
         return Ok(());
     }
     let now = move || time + (system.now() - answered_at);
-    if state.fleet().clock.find_jump(Some(state.now()), now()).is_none() {
+    let (history, expected) = {
+        let fleet = state.fleet();
+        (fleet.clock, state.now())
+    };
+    let since = doubt.take().map_or(answered_at, |doubt| doubt.since);
+    let Some(jump) = history.find_jump(Some(expected), now()) else {
         state.clock.set(now());
+        return Ok(());
+    };
+    let lasted_ms = answered_at - since;
+    if !history.is_credible(jump, lasted_ms) {
+        *doubt = Some(Doubt { since, shown: jump.to });
+        // Another server has written a record with a later time.
+        if jump.from > expected {
+            state.clock.set(jump.from);
+        }
         return Ok(());
     }
     // Each server sets its time when it applies the record, so only the first one writes it.
-    let decide = move |fleet: &Fleet, expected| {
-        Vec::from_iter(fleet.clock.find_jump(Some(expected), now()).map(Record::ClockJumped))
-    };
-    state.record(decide).await
+    state.record(move |fleet, expected| jump_records(fleet, Some(expected), now(), lasted_ms)).await
 }
 
-fn alarm_text(state: &State) -> Option<String> {
+fn alarm_text(state: &State, doubt: Option<Doubt>) -> Option<String> {
     let (history, now) = (state.fleet().clock, state.now());
     let difference = now.abs_diff(state.clock.system.wall_now());
     let clock = if state.is_shared() { "the database's clock" } else { "the clock" };
-    let problem = match history.problem(now) {
-        Some(ClockProblem::Jumped(jump)) => format!(
+    let problem = match (doubt, history.problem(now)) {
+        (Some(doubt), _) => format!(
+            "{clock} went back to {} UTC, so for now the server keeps its own time, {} UTC",
+            date_time(doubt.shown),
+            date_time(now)
+        ),
+        (None, Some(ClockProblem::Jumped(jump))) => format!(
             "{clock} has jumped from {} to {} UTC, and schedules count from the new time",
             date_time(jump.from),
             date_time(jump.to)
         ),
-        Some(ClockProblem::Behind(latest)) => {
+        (None, Some(ClockProblem::Behind(latest))) => {
             format!("{clock} went back, so schedules may wait until {} UTC", date_time(latest))
         }
-        None if state.is_shared() && difference > CLOCK_TOLERANCE_MS => format!(
+        (None, None) if state.is_shared() && difference > CLOCK_TOLERANCE_MS => format!(
             "this machine's clock differs by {} from {clock}, which the server uses",
             duration(difference)
         ),
-        None => return None,
+        (None, None) => return None,
     };
     Some(format!("{problem}; check the time and its synchronisation with `timedatectl`"))
 }

@@ -65,10 +65,24 @@ fn small_step_back_raises_the_alarm_and_repeats_no_slot() {
 }
 
 #[test]
-fn start_in_1970_repeats_no_slot() {
+fn jump_back_must_undo_a_gap_or_last_a_day() {
+    let mut fleet = hourly();
+    let follows = |fleet: &Fleet, now| {
+        let jump = fleet.clock.find_jump(None, now).unwrap();
+        [0, DAY - 1, DAY].map(|lasted_ms| fleet.clock.is_credible(jump, lasted_ms))
+    };
+    assert_eq!(follows(&fleet, MINUTE), [false; 3]);
+    assert_eq!(follows(&fleet, START - 2 * HOUR), [false, false, true]);
+    restart(&mut fleet, AHEAD);
+    assert_eq!(follows(&fleet, START), [true; 3]);
+    assert_eq!(follows(&fleet, START - DAY), [false, false, true]);
+}
+
+#[test]
+fn return_from_the_past_repeats_no_slot() {
     let (mut fleet, slot) = (hourly(), START + HOUR);
     assert!(succeed(&mut fleet, slot));
-    restart(&mut fleet, MINUTE);
+    jump(&mut fleet, slot, START - 300 * DAY);
     restart(&mut fleet, slot + MINUTE);
     assert_eq!(fleet.schedules["s"].next_run(), Some(slot + HOUR));
 }
@@ -100,9 +114,21 @@ fn suspension_keeps_its_remaining_time() {
     assert_eq!(until(&fleet), AHEAD + DAY);
     jump(&mut fleet, AHEAD, START);
     assert_eq!(until(&fleet), START + DAY);
-    restart(&mut fleet, MINUTE);
+    jump(&mut fleet, START, START - 300 * DAY);
     restart(&mut fleet, START + HOUR);
     assert_eq!(until(&fleet), START + DAY);
+
+    let start_ahead = |fleet: &mut Fleet| {
+        restart(fleet, AHEAD);
+        commit(fleet, AHEAD, |fleet| fleet.tick(AHEAD, &LIMITS));
+        assert_eq!(fleet.clusters["a"].suspension, None);
+        jump(fleet, AHEAD, START + 2 * HOUR);
+    };
+    start_ahead(&mut fleet);
+    assert_eq!(until(&fleet), START + DAY);
+    fleet.apply(&Record::SuspensionEnded { cluster: "a".into() }, START + 2 * HOUR);
+    start_ahead(&mut fleet);
+    assert_eq!(fleet.clusters["a"].suspension, None, "an operator has ended it");
 }
 
 #[test]

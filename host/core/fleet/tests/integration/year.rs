@@ -34,7 +34,7 @@ enum Fault {
 const FAULTS: [(Fault, u64); 6] = [
     (Fault::Clock { days: 30, restarts: true }, 30),
     (Fault::FailingJobs, 8 * 24),
-    (Fault::Clock { days: -3, restarts: false }, 20),
+    (Fault::Clock { days: -3, restarts: false }, 44),
     (Fault::FullDisk, 60),
     (Fault::Clock { days: 6, restarts: false }, 50),
     (Fault::Clock { days: -20_000, restarts: true }, 5),
@@ -56,6 +56,10 @@ struct World {
     /// The true time.
     now: u64,
     fault: Option<Fault>,
+    /// The error of the server's time.
+    offset_ms: i64,
+    /// The true time since which the server has ignored its machine's clock.
+    doubted_since: Option<u64>,
     fleet: Fleet,
     limits: Limits,
     snapshot: String,
@@ -107,6 +111,8 @@ impl World {
         Self {
             now: START,
             fault: None,
+            offset_ms: 0,
+            doubted_since: None,
             snapshot: serde_json::to_string(&fleet).unwrap(),
             fleet,
             limits: Limits { max_running, ..LIMITS },
@@ -121,12 +127,22 @@ impl World {
         }
     }
 
-    fn offset_ms(&self) -> i64 {
-        if let Some(Fault::Clock { days, .. }) = self.fault { days * DAY as i64 } else { 0 }
+    /// Does the work of the clock's monitor.
+    fn follow_clock(&mut self, expected: Option<u64>) {
+        let days = if let Some(Fault::Clock { days, .. }) = self.fault { days } else { 0 };
+        self.offset_ms = days * DAY as i64;
+        let since = self.doubted_since.take().filter(|_| expected.is_some()).unwrap_or(self.now);
+        match self.fleet.clock.find_jump(expected, self.wall()) {
+            Some(jump) if !self.fleet.clock.is_credible(jump, self.now - since) => {
+                self.offset_ms = jump.from as i64 - self.now as i64;
+                self.doubted_since = Some(since);
+            }
+            jump => self.write(jump.map(Record::ClockJumped)),
+        }
     }
 
     fn wall(&self) -> u64 {
-        self.now.saturating_add_signed(self.offset_ms())
+        self.now.saturating_add_signed(self.offset_ms)
     }
 
     fn is_disk_full(&self) -> bool {
@@ -153,28 +169,26 @@ impl World {
         self.snapshot = serde_json::to_string(&fleet).unwrap();
         let bytes = self.snapshot.len() / self.histories.len();
         assert!(bytes < 5_000, "the fleet has grown to {bytes} bytes for each cluster");
-        self.write(fleet.clock.find_jump(None, self.wall()).map(Record::ClockJumped));
+        self.follow_clock(None);
         self.write([Record::ServerStarted { version: String::new(), server: None, home: None }]);
         self.write(self.fleet.recover());
         // A job that continues with another clock begins its segment again.
-        let (offset_ms, stamp) = (self.offset_ms(), self.wall());
+        let (offset_ms, stamp) = (self.offset_ms, self.wall());
         for job in self.jobs.values_mut().filter(|job| job.offset_ms != offset_ms) {
             (job.offset_ms, job.stamp, job.work.began_at) = (offset_ms, stamp, self.now);
         }
     }
 
     fn set_fault(&mut self, fault: Option<Fault>) {
-        let (expected, changed) = (self.wall(), fault.or(self.fault));
+        let changed = fault.or(self.fault);
         self.fault = fault;
         if let Some(Fault::Clock { restarts: true, .. }) = changed {
-            return self.restart();
+            self.restart();
         }
-        let jump = self.fleet.clock.find_jump(Some(expected), self.wall());
-        self.write(jump.map(Record::ClockJumped));
     }
 
     fn dispatch(&mut self) {
-        let (stamp, offset_ms) = (self.wall(), self.offset_ms());
+        let (stamp, offset_ms) = (self.wall(), self.offset_ms);
         self.write(self.fleet.tick(stamp, &self.limits));
         self.write(self.fleet.advance_queues(stamp, &self.limits));
         let work = Work { began_at: self.now, job_began_at: self.now };
@@ -242,7 +256,7 @@ impl World {
         let alarms = Alarms {
             backup: cluster.is_backup_overdue,
             repair: !cluster.repair_alarm.overdue.is_empty(),
-            clock: self.fleet.clock.problem(wall).is_some(),
+            clock: self.doubted_since.is_some() || self.fleet.clock.problem(wall).is_some(),
             journal: self.is_stalled,
         };
         self.oracle.check(index, &alarms, self.now);
@@ -260,10 +274,12 @@ impl World {
             if fault.is_some() {
                 self.oracle.fault_at = self.now;
             }
-            if self.offset_ms() != 0 {
+            self.follow_clock(Some(self.wall()));
+            assert!(self.wall() + 5 * DAY > self.now, "the server follows a clock that is not set");
+            if self.offset_ms != 0 {
                 self.oracle.wrong_clock_at = self.now;
             }
-            self.oracle.is_clock_behind = self.offset_ms() < 0;
+            self.oracle.is_clock_behind = self.offset_ms < 0;
             self.dispatch();
             for index in 0..self.histories.len() {
                 if hour.is_multiple_of(7) || changed.contains(&index) {

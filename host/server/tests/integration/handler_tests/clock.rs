@@ -10,6 +10,22 @@ fn has_alarm(admin: &Client) -> bool {
 }
 
 #[test]
+fn start_before_the_clock_is_set_changes_nothing() {
+    let (mut server, clock) = (TestServer::start(), TestClock::current());
+    let admin = server.admin();
+    admin.send("PUT schedules/yearly", &yearly("idle", command("status"))).expect(201);
+    let before = admin.get("schedules/yearly");
+    server.stop();
+    clock.set_days_ahead(-20_000);
+    let admin = server.restart();
+    wait_for("the alarm", || has_alarm(&admin));
+    assert_eq!(admin.get("schedules/yearly")["next_run"], before["next_run"]);
+    clock.set_days_ahead(0);
+    wait_for("the alarm's end", || !has_alarm(&admin));
+    assert!(admin.audited("clock-jumped").is_empty());
+}
+
+#[test]
 fn schedule_survives_a_clock_that_was_ahead() {
     let (mut server, clock) = (TestServer::start(), TestClock::current());
     let admin = server.admin();

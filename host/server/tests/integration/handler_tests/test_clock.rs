@@ -3,7 +3,7 @@ use quorate_engine::SystemClock;
 use quorate_ports::Clock;
 use std::sync::{
     Arc,
-    atomic::{AtomicU64, Ordering},
+    atomic::{AtomicI64, Ordering},
 };
 
 thread_local! {
@@ -13,7 +13,7 @@ thread_local! {
 #[derive(Default)]
 pub(super) struct TestClock {
     system: SystemClock,
-    ahead_ms: AtomicU64,
+    ahead_ms: AtomicI64,
 }
 
 impl TestClock {
@@ -21,7 +21,7 @@ impl TestClock {
         CURRENT.with(Arc::clone)
     }
 
-    pub(super) fn set_days_ahead(&self, days: u64) {
+    pub(super) fn set_days_ahead(&self, days: i64) {
         self.ahead_ms.store(days * 86_400_000, Ordering::Relaxed);
     }
 }
@@ -32,6 +32,6 @@ impl Clock for TestClock {
     }
 
     fn wall_now(&self) -> u64 {
-        self.system.wall_now() + self.ahead_ms.load(Ordering::Relaxed)
+        self.system.wall_now().saturating_add_signed(self.ahead_ms.load(Ordering::Relaxed))
     }
 }
