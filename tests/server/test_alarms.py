@@ -42,6 +42,7 @@ def test_stalled_journal_is_posted_and_ends_without_a_request(ground: Ground) ->
         posted(receiver, "journal", "cleared")
         admin.request("HEAD", "/readyz").expect(200)
         assert admin.items("audit") == before
+        assert {post.json["seq"] for post in receiver.alarms} == {0}, "no record has this number"
         assert "alarm (journal) has ended" in server.log()
 
 

@@ -122,8 +122,14 @@ groups:
           summary: An interrupted task on {{ $labels.cluster }} cannot continue.
           description: One of its nodes may be down. Run `quorate queue -c {{ $labels.cluster }}`.
 
+      # Only the server can tell a scheduled repair that waits for its turn.
       - alert: QuorateTaskWaitsLong
-        expr: quorate_task_oldest_wait_seconds{reason!~"window|suspended|canary"} > 4 * 3600
+        expr: |-
+          quorate_task_oldest_wait_seconds{reason!~"window|suspended|canary"} > 4 * 3600
+          unless (
+            quorate_task_oldest_wait_seconds{reason=~"behind|server-busy"}
+            and on (job, instance) quorate_server_alarms{kind="task-waiting"} == 0
+          )
         for: 10m
         labels: {severity: warning}
         annotations:

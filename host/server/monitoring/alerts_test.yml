@@ -251,6 +251,10 @@ tests:
         values: 13800+60x70
       - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="window"}
         values: 90000+60x70
+      - series: quorate_task_oldest_wait_seconds{instance="b",cluster="repairs",reason="behind"}
+        values: 90000+60x70
+      - series: quorate_server_alarms{instance="b",kind="task-waiting",severity="warning"}
+        values: 0x70
       - series: quorate_task_oldest_wait_seconds{cluster="prod",reason="behind"}
         values: 13800+60x70
     alert_rule_test:

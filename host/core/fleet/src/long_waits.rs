@@ -2,7 +2,7 @@
 use crate::{
     fleet::{Fleet, Limits},
     queue::{Verdict, WaitReason},
-    task::Task,
+    task::{Task, WorkKind},
 };
 use std::collections::BTreeMap;
 
@@ -36,6 +36,15 @@ fn unplanned_reason(verdict: &Verdict<'_>) -> Option<&'static str> {
     }
 }
 
+/// Returns `true` for a scheduled repair that waits for its turn. That takes days in every week,
+/// and a repair that is really late has its own alarm.
+fn awaits_turn(fleet: &Fleet, task: &Task, verdict: &Verdict<'_>) -> bool {
+    let is_repair = |task: &Task| task.needs.kind == WorkKind::Repair;
+    let is_behind_repair = matches!(verdict, Verdict::Wait(WaitReason::Behind(other))
+        if fleet.tasks.get(*other).is_some_and(is_repair));
+    task.schedule.is_some() && is_repair(task) && (is_behind_repair || *verdict == Verdict::Start)
+}
+
 /// Returns an alarm's subject and text. A busy server has one alarm for all clusters.
 fn describe(Task { id, cluster, .. }: &Task, reason: &str) -> (String, String) {
     let fault = format!("task {id} of {cluster} is over 4 hours old and still waits ({reason})");
@@ -59,7 +68,9 @@ impl LongWaits {
         };
         let mut alarms = BTreeMap::new();
         for (task, verdict) in fleet.all_queues(now) {
-            let counts = task.created_at + MIN_AGE_MS <= now && is_led(task);
+            let counts = task.created_at + MIN_AGE_MS <= now
+                && is_led(task)
+                && !awaits_turn(fleet, task, &verdict);
             if let Some(reason) = unplanned_reason(&verdict).filter(|_| counts) {
                 let first_seen = self.0.get(&task.id).map_or(now, |wait| wait.first_seen);
                 self.0.insert(task.id.clone(), Wait { first_seen, last_seen: now, reason });

@@ -45,6 +45,29 @@ const PHASES: u64 = 60;
 /// The time for which changes are collected into one write.
 const BATCH_DELAY: Duration = Duration::from_millis(200);
 
+/// The time after which a probe counts as hung. Each of its steps has a far shorter limit.
+const PROBE_LIMIT: Duration = Duration::from_secs(600);
+
+/// The same for reading a ring, which may try many dead nodes.
+const RING_LIMIT: Duration = Duration::from_secs(3_600);
+
+/// Turns a probe that hangs into a failed one. Its node would keep its last state for ever.
+async fn limit_probe(probe: impl Future<Output = PortReading>) -> PortReading {
+    timeout(PROBE_LIMIT, probe).await.unwrap_or_else(|_| {
+        let problem = Some(format!("the probe has hung for {} s", PROBE_LIMIT.as_secs()));
+        PortReading { state: CqlPortState::Error, latency: None, problem }
+    })
+}
+
+/// Turns a read that hangs into a failed one, so that it is shown and tried again.
+async fn limit_read<T>(
+    limit: Duration,
+    read: impl Future<Output = Result<T, EngineError>>,
+) -> Result<T, EngineError> {
+    let hung = |_| EngineError::unreadable(format!("the read has hung for {} s", limit.as_secs()));
+    timeout(limit, read).await.map_err(hung)?
+}
+
 /// Runs until it is dropped, with one monitor for each cluster. Rings are read on `workers`.
 pub(crate) async fn run(state: Arc<State>, workers: Handle) {
     let (changes, inbox) = mpsc::unbounded_channel();
@@ -170,7 +193,7 @@ impl Monitor {
     async fn run(self: Arc<Self>, refreshes: Arc<Semaphore>, workers: Handle) {
         let interval = self.state.options.probe_interval;
         let prober = loop {
-            match Box::pin(self.open()).await {
+            match limit_read(PROBE_LIMIT, Box::pin(self.open())).await {
                 Ok(prober) => break Arc::new(prober),
                 Err(error) => self.fail_all(&error),
             }
@@ -181,7 +204,8 @@ impl Monitor {
         let mut retry = MIN_INTERVALS_PER_REFRESH;
         loop {
             let slot = refreshes.acquire().await;
-            let read = refresh_on(&workers, prober.clone(), self.state.now()).await;
+            let read = refresh_on(&workers, prober.clone(), self.state.now());
+            let read = limit_read(RING_LIMIT, Box::pin(read)).await;
             drop(slot);
             self.set_ring_error(read.as_ref().err());
             let pause = match read {
@@ -269,9 +293,14 @@ impl Monitor {
                 () = self.await_return(&node.address) => {}
             }
             let log_in = lock(&self.nodes).get(&node.address).is_none_or(|it| it.until_login == 0);
-            let reading = Box::pin(prober.probe(&node, log_in)).await;
+            let reading = limit_probe(Box::pin(prober.probe(&node, log_in))).await;
             if let Some(request) = self.mark_request(&node, reading.state) {
-                Box::pin(self.marks.refresh((&self.state, &self.cluster), &prober, request)).await;
+                let marks =
+                    Box::pin(self.marks.refresh((&self.state, &self.cluster), &prober, request));
+                if timeout(PROBE_LIMIT, marks).await.is_err() {
+                    let cluster = &self.cluster;
+                    self.state.log(&format!("cluster {cluster}: reading maintenance marks hangs"));
+                }
             }
             let (data_center, rack) = (node.data_center.clone(), node.rack.clone());
             let latest =
@@ -376,5 +405,18 @@ impl Monitor {
         let (cluster, node) = (self.cluster.clone(), address.to_owned());
         // The receiver lives as long as the monitors.
         let _ = self.changes.send(Record::HealthChanged { cluster, node, health });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::future::pending;
+
+    #[tokio::test(start_paused = true)]
+    async fn hung_probe_or_read_fails() {
+        assert_eq!(limit_probe(pending()).await.state, CqlPortState::Error);
+        let error = limit_read::<()>(RING_LIMIT, pending()).await.unwrap_err();
+        assert!(error.summary().contains("has hung for 3600 s"));
     }
 }

@@ -38,7 +38,8 @@ fn payload(state: &State, alarm: &Alarm, is_raised: bool) -> String {
     let (Head { seq, hash, .. }, server) = (state.head.borrow().clone(), state.server_name());
     let event = json!({
         "event": "server-alarm",
-        "seq": seq,
+        // With a record's number, a receiver could take that record's event for a repeat.
+        "seq": 0,
         "audit_head": format!("{seq}:{hash}"),
         "time": Timestamp::new(state.now()),
         "by": null,

@@ -4,6 +4,23 @@ use quorate_fleet::{Fleet, Limits, LongWaits, RunOutcome};
 use std::ops::Range;
 
 #[test]
+fn scheduled_repairs_take_turns_without_an_alarm() {
+    for (first, expected) in [(REPAIR, 0), (DISRUPTIVE, 1)] {
+        let (mut fleet, mut waits) = (fleet_of(&["a", "b"]), LongWaits::default());
+        for (cluster, needs) in [("a", first), ("a", REPAIR), ("b", REPAIR)] {
+            let work = submission(cluster, request("work"), needs);
+            let mut task = fleet.submit(&admin(), work, START).unwrap().remove(0);
+            task.schedule = Some("weekly".into());
+            fleet.apply(&queued(task), START);
+        }
+        let limits = Limits { max_running: 1, ..LIMITS };
+        commit(&mut fleet, START, |fleet| fleet.advance_queues(START, &limits));
+        let alarms = (240..260).map(|at| waits.update(&fleet, START + at * MINUTE, &limits).len());
+        assert_eq!(alarms.max(), Some(expected));
+    }
+}
+
+#[test]
 fn long_wait_has_one_alarm_for_each_cause_until_it_ends() {
     let (mut fleet, mut waits) = (fleet_of(&["a", "b", "c"]), LongWaits::default());
     let ids = ["a", "a", "b", "c"].map(|cluster| {
