@@ -55,7 +55,7 @@ const COMMON_FLAGS: [&str; 13] = [
 ];
 
 /// The shared flags in the help of `create`.
-const CREATION_FLAGS: [&str; 3] = ["provider", "sudo", "dry-run"];
+const CREATION_FLAGS: [&str; 4] = ["provider", "provider-setting", "sudo", "dry-run"];
 
 /// The shared flags in the help of other commands that use a provider. They have many of their own.
 const MACHINE_FLAGS: [&str; 4] = ["cluster", "provider-setting", "dry-run", "detach"];

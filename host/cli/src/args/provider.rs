@@ -10,10 +10,10 @@ pub(crate) struct ProviderArgs {
     /// Provider of machines: ec2, nova, netns, or the path of a program
     #[arg(long, value_name = "PROVIDER")]
     provider: Option<String>,
-    /// A setting of the provider, such as image=ID; may be repeated
+    /// A setting of the provider, such as image=ID
     ///
-    /// It replaces only the saved setting with the same key. Settings are stored with the job, so
-    /// they must hold no secret.
+    /// It may be repeated, and replaces only the saved setting with the same key. Settings are
+    /// stored with the job, so they must hold no secret.
     #[arg(long, value_name = "KEY=VALUE")]
     provider_setting: Vec<String>,
     /// Tag that marks the cluster's machines; `create` makes one
