@@ -1,5 +1,6 @@
 //! The machines of a cluster: its provider, their host keys, and those that no ring uses.
 pub(crate) mod deleted_cluster;
+mod half_created;
 pub(crate) mod inventory;
 pub(crate) mod leftover_machines;
 mod leftovers;

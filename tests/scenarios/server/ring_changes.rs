@@ -1,5 +1,6 @@
 //! Changes of the ring through a server.
 use super::ServerEnv;
+use crate::backup_store::create_store;
 use crate::provider_helpers::TestProvider;
 use crate::test_env::TestEnv;
 use quorate_sim::{SimRelease::V5_0_4, SimSpec};
@@ -77,21 +78,78 @@ async fn grows_with_saved_provider_and_pinned_key() {
     server.shutdown().await;
 }
 
+/// Starts a server with the template `small`, whose provider has so many machines.
+async fn server_with_template(machines: usize) -> (ServerEnv, TestProvider) {
+    let env = TestEnv::bare(V5_0_4, machines).await;
+    let provider = TestProvider::start(&env).await;
+    let server = ServerEnv::without_cluster(env, &[]).await;
+    let secrets = server.home.path().join(".quorate/secrets");
+    fs::copy(provider.path(), secrets.join("cloud")).unwrap();
+    fs::copy(server.env.sim.ssh_config(), secrets.join("ssh")).unwrap();
+    let flags = format!("{} --stable 200ms --round-pause 100ms", server.env.jmx_flags.join(" "));
+    let line = format!("cluster template add small --provider cloud -F ssh {flags}");
+    server.run(&line).await.code(0);
+    (server, provider)
+}
+
+/// Asks to delete the cluster `shop`, and lets a second person approve that.
+async fn delete_shop(server: &ServerEnv, flags: &str) {
+    let token = server.path("token");
+    let create = "token create ann --role operator --person ann";
+    fs::write(&token, server.run(create).await.code(0).out).unwrap();
+    let line = format!("delete -c shop --confirm shop --delete-machines --detach {flags}");
+    let approve = format!("queue approve {}", server.run(&line).await.code(0).out.trim());
+    server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), &approve).await.code(0);
+}
+
+/// One node has joined, and the other machine is unused.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn running_node_of_half_created_cluster_is_deleted_by_a_job() {
+    let (server, provider) = server_with_template(2).await;
+    server.run("create --name shop --new-machines 2 --stop-after 1").await.code(4);
+    server.run("cancel last").await.code(0);
+    delete_shop(&server, "").await;
+    server.run("watch last").await.code(4);
+    assert_eq!(provider.nodes(), [0, 1]);
+    server.run("continue last --yes-through delete-machines").await.code(0);
+    assert!(provider.nodes().is_empty());
+    server.run("cluster list").await.code(0).assert_stdout("has no clusters");
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn restored_cluster_reads_but_does_not_keep_the_sources_store() {
+    let (server, _provider) = server_with_template(1).await;
+    let data_centers = SimSpec::uniform(1, 1, 1).data_centers;
+    let spec =
+        SimSpec { data_centers, cluster_name: "old".into(), ..TestEnv::bare_spec(V5_0_4, 0) };
+    let (old, store) = (TestEnv::from_spec(spec).await, create_store(&server.env));
+    server.add_cluster("source", &old).await;
+    server.run(&format!("cluster set source --store {store} --no-check")).await.code(0);
+    server.run("backup -c source").await.code(0);
+    let contents =
+        |env: &TestEnv| (env.sim.tokens(0), env.sim.disk(0).rows("system_auth", "roles"));
+    let expected = contents(&old);
+    old.sim.stop().await.unwrap();
+
+    let line = "restore-cluster --name copy --from-cluster source --tag latest --no-auth \
+                --new-machines '1 dc=dc1 zones=rack1'";
+    server.run(line).await.code(0);
+    assert_eq!(contents(&server.env), expected);
+    let copy = server.json("cluster show copy").await;
+    assert!(copy["state"] == "ready" && copy["cluster_name"] == "copy", "{copy}");
+    assert!(copy["settings"]["store"].is_null(), "{copy}");
+    server.shutdown().await;
+}
+
 /// The server dies while it creates the machine, and comes back without the password's file, as a
 /// standby would.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_from_template_survives_crash_and_is_deleted() {
-    let env = TestEnv::bare(V5_0_4, 1).await;
-    let provider = TestProvider::start(&env).await;
-    let mut server = ServerEnv::without_cluster(env, &[]).await;
-    let (secrets, token) = (server.home.path().join(".quorate/secrets"), server.path("token"));
-    fs::copy(provider.path(), secrets.join("cloud")).unwrap();
-    fs::copy(server.env.sim.ssh_config(), secrets.join("ssh")).unwrap();
-    let flags = format!("{} --stable 200ms --round-pause 100ms", server.env.jmx_flags.join(" "));
-    server
-        .run(&format!("cluster template add small --provider cloud -F ssh {flags}"))
-        .await
-        .code(0);
+    let (mut server, provider) = server_with_template(1).await;
+    let secrets = server.home.path().join(".quorate/secrets");
     server.run("cluster template set small --max-nodes 1").await.code(0);
 
     provider.hold("create");
@@ -113,12 +171,7 @@ async fn cluster_from_template_survives_crash_and_is_deleted() {
     let grown = server.run("grow -c shop --new-machines 1").await;
     grown.code(2).assert_stderr("template small allows 1");
 
-    let create = "token create ann --role operator --person ann";
-    fs::write(&token, server.run(create).await.code(0).out).unwrap();
-    let line = "delete -c shop --confirm shop --delete-machines --yes-through delete-machines";
-    let task = server.run(&format!("{line} --detach")).await.code(0).out;
-    let approve = format!("queue approve {}", task.trim());
-    server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), &approve).await.code(0);
+    delete_shop(&server, "--yes-through delete-machines").await;
     server.run("watch last").await.code(0);
     assert_eq!((provider.nodes(), provider.deleted()), (vec![], vec![0]));
     server.run("cluster list").await.code(0).assert_stdout("has no clusters");

@@ -6,9 +6,10 @@ use crate::{
     clusters::named_cluster::name_with_tag,
 };
 use quorate_catalog::clusters::ClusterStore;
-use quorate_journal::{JobDefinition, JobView};
+use quorate_journal::{JobDefinition, JobView, NodeHost};
 use quorate_nodetool::Nodetool;
-use quorate_ports::{Cluster, ClusterErrorKind, ProvidedMachine};
+use quorate_ports::{Cluster, ClusterError, ClusterErrorKind, ProvidedMachine};
+use quorate_ring::NodeId;
 use quorate_schedule::{ClusterChange, JobEnd};
 use quorate_spec::{ExecutionSite, Spec};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -72,30 +73,42 @@ impl Session {
         spec: &Spec,
         found: &mut LeftoverMachines,
     ) -> Result<(), EngineError> {
-        let call = build_call(&self.caller, &spec.nodetool, &ExecutionSite::Node)?;
-        let ssh = open_ssh(&self.caller, &spec.login, PasswordNeed::IfNamed)?;
-        let timeout = Duration::from_millis(spec.nodetool.timeout_ms);
-        let nodetool = Arc::new(Nodetool::new(ssh, call, timeout));
         let running = found.unused.iter().filter(|(_, it)| it.is_running).map(|(node, _)| *node);
-        for batch in Vec::from_iter(running).chunks(MAX_PARALLEL_QUERIES) {
-            let queries = JoinSet::from_iter(batch.iter().map(|&node| {
-                let (nodetool, host) =
-                    (nodetool.clone(), view.definition.hosts[node.index()].clone());
-                async move { (node, nodetool.own_state(&host).await) }
-            }));
-            for (node, answer) in queries.join_all().await {
-                match answer {
-                    Err(error) if error.kind == ClusterErrorKind::Stopped => {}
-                    Err(error) if error.kind != ClusterErrorKind::Starting => {
-                        let why = format!("cannot check that Cassandra is stopped: {error}");
-                        found.kept.extend(found.unused.remove(&node).map(|it| (it, why)));
-                    }
-                    Ok(_) | Err(_) => {
-                        return Err(in_use_error(&format!("Cassandra runs on {}", view.key(node))));
-                    }
+        let running = Vec::from_iter(running);
+        for (node, answer) in self.probe_cassandra(spec, &view.definition.hosts, &running).await? {
+            match answer {
+                Err(error) if error.kind == ClusterErrorKind::Stopped => {}
+                Err(error) if error.kind != ClusterErrorKind::Starting => {
+                    let why = format!("cannot check that Cassandra is stopped: {error}");
+                    found.kept.extend(found.unused.remove(&node).map(|it| (it, why)));
+                }
+                Ok(()) | Err(_) => {
+                    return Err(in_use_error(&format!("Cassandra runs on {}", view.key(node))));
                 }
             }
         }
         Ok(())
+    }
+
+    /// Returns for each of the nodes whether Cassandra answers there.
+    pub(super) async fn probe_cassandra(
+        &self,
+        spec: &Spec,
+        hosts: &[NodeHost],
+        nodes: &[NodeId],
+    ) -> Result<BTreeMap<NodeId, Result<(), ClusterError>>, EngineError> {
+        let call = build_call(&self.caller, &spec.nodetool, &ExecutionSite::Node)?;
+        let ssh = open_ssh(&self.caller, &spec.login, PasswordNeed::IfNamed)?;
+        let timeout = Duration::from_millis(spec.nodetool.timeout_ms);
+        let nodetool = Arc::new(Nodetool::new(ssh, call, timeout));
+        let mut answers = BTreeMap::new();
+        for batch in nodes.chunks(MAX_PARALLEL_QUERIES) {
+            let queries = JoinSet::from_iter(batch.iter().map(|&node| {
+                let (nodetool, host) = (nodetool.clone(), hosts[node.index()].clone());
+                async move { (node, nodetool.own_state(&host).await.map(drop)) }
+            }));
+            answers.extend(queries.join_all().await);
+        }
+        Ok(answers)
     }
 }

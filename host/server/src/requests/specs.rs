@@ -197,7 +197,7 @@ pub(crate) async fn check(
     let spec = build(state, Some(caller), cluster, request).await?;
     let command = manifest(state, request).await?;
     if cluster.life.creation.is_some() && command.cluster_change == Some(ClusterChange::Delete) {
-        // There is no ring, so the server will delete the machines without a job.
+        // The cluster has no seeds. The server looks for running nodes when the task begins.
         return Ok(Needs::default());
     }
     let session = ServerClient::for_checks(state, &caller.name, cluster)?.into_session();

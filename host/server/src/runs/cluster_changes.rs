@@ -94,24 +94,36 @@ pub(super) fn outcome(task: &Task, view: Option<&JobView>) -> ClusterOutcome {
     }
 }
 
-/// Deletes all machines of a cluster that was never ready. The server has made their tag for this
-/// cluster, so the tag also finds a machine that its provider never reported. It can be repeated.
-pub(super) async fn delete_machines(
+/// Deletes the machines that a cluster's unfinished creation has asked for. If Cassandra answers on
+/// some, deletes none and returns those hosts. It can be repeated.
+pub(super) async fn delete_unused_machines(
     (state, session): (&Arc<State>, &Session),
-    task: &Task,
+    (task, creation): (&Task, Option<&JobView>),
     stop: &watch::Receiver<StopRequest>,
-) -> Result<(), EngineError> {
-    let (_, provider) = session.cluster_provider(&task.cluster)?;
+) -> Result<Vec<String>, EngineError> {
+    let name = &task.cluster;
+    let (_, provider) = session.cluster_provider(name)?;
     let listed = provider.list().await.map_err(EngineError::not_started)?;
+    let is_stale = creation.is_some_and(|view| state.fleet().is_before_restore(view.created_at));
+    let hint = format!("if the cluster works: quorate cluster set {name} --seed-host HOST");
+    let live = session.live_hosts_of_creation(creation, is_stale, &listed).await;
+    let live = live.map_err(|error| error.hint(hint))?;
+    if !live.is_empty() {
+        return Ok(live);
+    }
+    let check_may_go_on = || match task.halt.is_none() && *stop.borrow() == StopRequest::Continue {
+        true => Ok(()),
+        false => Err(EngineError::not_started("stopped before all machines were deleted")),
+    };
+    check_may_go_on()?;
+    record_step(state, task, Cluster::begin_deletion).await?;
     let machines = Vec::from_iter(listed.iter().map(|machine| machine.id.clone()));
-    let record = LifecycleRecord::DeletingMachines { cluster: task.cluster.clone(), machines };
+    let record = LifecycleRecord::DeletingMachines { cluster: name.clone(), machines };
     let record = (!listed.is_empty()).then_some(Record::Lifecycle(record));
     record_step(state, task, move |_, _| record).await?;
     for machine in &listed {
-        if *stop.borrow() != StopRequest::Continue {
-            return Err(EngineError::not_started("stopped before all machines were deleted"));
-        }
+        check_may_go_on()?;
         provider.delete(machine).await.map_err(EngineError::not_started)?;
     }
-    Ok(())
+    Ok(Vec::new())
 }

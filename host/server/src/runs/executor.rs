@@ -24,7 +24,7 @@ use quorate_fleet::{Cluster, ClusterOutcome, Fleet, RefusalCause, RunOutcome, Ta
 use quorate_journal::JobView;
 use quorate_ports::{Instruction, JobId};
 use quorate_schedule::JobEnd;
-use quorate_spec::LeaseOptions;
+use quorate_spec::{LeaseOptions, SettingValue};
 use std::{
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
@@ -38,7 +38,8 @@ const WRITE_RETRY: Duration = Duration::from_secs(1);
 /// the outcome from the job.
 pub(super) async fn execute(state: &Arc<State>, task: &Task, stop: watch::Receiver<StopRequest>) {
     let (job, new_risks) = (JobId(task.id.clone()), Arc::default());
-    let attempt = Attempt { state: state.clone(), task: task.clone(), job, new_risks };
+    let attempt =
+        Attempt { state: state.clone(), task: task.clone(), job, new_risks, seeds: Vec::new() };
     state.live.watchers().start_backlog(&task.id, Instant::now());
     // A task of its own, so that a panic ends only this try.
     let outcome = tokio::spawn(attempt.run(stop)).await;
@@ -99,40 +100,79 @@ struct Attempt {
     job: JobId,
     /// The risks for which the plan was refused.
     new_risks: Arc<OnceLock<Vec<String>>>,
+    /// The running nodes of a half-created cluster that the task deletes.
+    seeds: Vec<String>,
 }
 
 impl Attempt {
     /// Returns the outcomes for the task and its cluster. A task may be done without a job.
-    async fn run(self, stop: watch::Receiver<StopRequest>) -> (Option<RunOutcome>, ClusterOutcome) {
-        let task = &self.task;
-        let is_half_created = |cluster: &Cluster| cluster.life.creation.is_some();
-        let is_new = self.state.fleet().clusters.get(&task.cluster).is_some_and(is_half_created);
-        let outcome = if is_new && task.deletes_cluster {
-            match self.delete_machines(&stop).await {
-                Ok(()) => return (None, ClusterOutcome::Deleted),
-                Err(error) => outcome_without_end(&error, None, *stop.borrow()),
+    async fn run(
+        mut self,
+        stop: watch::Receiver<StopRequest>,
+    ) -> (Option<RunOutcome>, ClusterOutcome) {
+        let creation_of = |cluster: &Cluster| Some(cluster.life.creation.as_ref()?.task.clone());
+        let creation = self.state.fleet().clusters.get(&self.task.cluster).and_then(creation_of);
+        match (creation, self.task.deletes_cluster) {
+            (None, false) => (Some(self.run_job(stop).await), ClusterOutcome::Unchanged),
+            (None, true) | (Some(_), false) => self.run_cluster_job(stop).await,
+            (Some(id), true) => {
+                let result = Box::pin(self.delete_half_created(&JobId(id), &stop)).await;
+                result.unwrap_or_else(|error| {
+                    let outcome = outcome_without_end(&error, None, *stop.borrow());
+                    (Some(outcome), ClusterOutcome::Unchanged)
+                })
             }
-        } else {
-            match self.run_job(stop).await {
-                outcome @ RunOutcome::Interrupted(..) => outcome,
-                outcome if !is_new && !task.deletes_cluster => outcome,
-                outcome => match self.view().await {
-                    Ok(view) => {
-                        return (Some(outcome), cluster_changes::outcome(task, view.as_ref()));
-                    }
-                    Err(error) => RunOutcome::Interrupted(task_error(&error), None),
-                },
-            }
+        }
+    }
+
+    /// Runs a job that creates or deletes its cluster.
+    async fn run_cluster_job(
+        &self,
+        stop: watch::Receiver<StopRequest>,
+    ) -> (Option<RunOutcome>, ClusterOutcome) {
+        let outcome = match Box::pin(self.run_job(stop)).await {
+            outcome @ RunOutcome::Interrupted(..) => outcome,
+            outcome => match self.view().await {
+                Ok(view) => {
+                    return (Some(outcome), cluster_changes::outcome(&self.task, view.as_ref()));
+                }
+                Err(error) => RunOutcome::Interrupted(task_error(&error), None),
+            },
         };
         (Some(outcome), ClusterOutcome::Unchanged)
     }
 
-    async fn delete_machines(
-        &self,
+    /// Deletes running nodes with the usual job, which checks for clients, and then the rest.
+    async fn delete_half_created(
+        &mut self,
+        creation: &JobId,
         stop: &watch::Receiver<StopRequest>,
-    ) -> Result<(), EngineError> {
-        let (session, _) = self.open_session(stop.clone()).await?;
-        cluster_changes::delete_machines((&self.state, &session), &self.task, stop).await
+    ) -> Result<(Option<RunOutcome>, ClusterOutcome), EngineError> {
+        if !self.task.has_job && !self.state.session.store.contains(&self.job).await? {
+            self.seeds = self.delete_unused_machines(creation, stop).await?;
+            if self.seeds.is_empty() {
+                return Ok((None, ClusterOutcome::Deleted));
+            }
+        }
+        let (outcome, change) = self.run_cluster_job(stop.clone()).await;
+        if change == ClusterOutcome::Deleted
+            && let Some(host) = self.delete_unused_machines(creation, stop).await?.first()
+        {
+            let hint = format!("stop it, and run `quorate continue {}`", self.job);
+            return Err(EngineError::usage(format!("Cassandra still runs on {host}")).hint(hint));
+        }
+        Ok((outcome, change))
+    }
+
+    async fn delete_unused_machines(
+        &self,
+        creation: &JobId,
+        stop: &watch::Receiver<StopRequest>,
+    ) -> Result<Vec<String>, EngineError> {
+        let session = self.open_client().await?.0.into_session();
+        let view = self.view_of(creation).await?;
+        let work = (&self.task, view.as_ref());
+        cluster_changes::delete_unused_machines((&self.state, &session), work, stop).await
     }
 
     async fn run_job(&self, stop: watch::Receiver<StopRequest>) -> RunOutcome {
@@ -171,7 +211,11 @@ impl Attempt {
     }
 
     async fn view(&self) -> Result<Option<JobView>, EngineError> {
-        match self.state.session.view(&self.job).await {
+        self.view_of(&self.job).await
+    }
+
+    async fn view_of(&self, job: &JobId) -> Result<Option<JobView>, EngineError> {
+        match self.state.session.view(job).await {
             Err(error) if error.code == EngineErrorCode::NoSuchJob => Ok(None),
             view => view.map(Some),
         }
@@ -182,17 +226,29 @@ impl Attempt {
         view.job.end().is_some() && view.job.run_number() > self.task.runs
     }
 
+    async fn open_client(&self) -> Result<(ServerClient, Cluster), EngineError> {
+        let Self { state, task, seeds, .. } = self;
+        let cluster = state.fleet().clusters.get(&task.cluster).cloned();
+        let mut cluster = cluster.ok_or_else(|| EngineError::usage("the cluster was removed"))?;
+        if let Some(seed) = seeds.first() {
+            // Its CQL ports may be closed, and its superuser may not exist.
+            for (key, text) in [("seed-host", seed.as_str()), ("via", "nodetool")] {
+                cluster.spec.settings.insert(key.into(), SettingValue::Text(text.into()));
+            }
+        }
+        // A missing file may be back at the next try.
+        let client = ServerClient::new(state, &task.by, &cluster)
+            .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
+        state.session.fetch_host_keys(&cluster.spec).await?;
+        Ok((client, cluster))
+    }
+
     async fn open_session(
         &self,
         stop: watch::Receiver<StopRequest>,
     ) -> Result<(Session, Cluster), EngineError> {
         let Self { state, task, .. } = self;
-        let cluster = state.fleet().clusters.get(&task.cluster).cloned();
-        let cluster = cluster.ok_or_else(|| EngineError::usage("the cluster was removed"))?;
-        // A missing file may be back at the next try.
-        let client = ServerClient::new(state, &task.by, &cluster)
-            .map_err(|it| EngineError::not_started(&it.error.text).hints(it.error.hints))?;
-        state.session.fetch_host_keys(&cluster.spec).await?;
+        let (client, cluster) = self.open_client().await?;
         cluster_changes::prepare(state, &cluster, task).await?;
         let (shared, id) = (state.clone(), task.id.clone());
         let client = client.with_observer(observer(state, task, stop)).on_message(move |line| {

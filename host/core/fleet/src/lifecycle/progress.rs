@@ -69,6 +69,11 @@ impl Cluster {
         }
     }
 
+    /// Returns the record for a half-created cluster whose ring an admin has shown to work.
+    pub fn accept_as_created(&self) -> Record {
+        self.change_life(|life| (life.creation, life.deletion) = (None, None))
+    }
+
     /// Returns the record that must precede a try of a deletion, so that it raises no alarm.
     pub fn begin_deletion(&self, task: &Task) -> Option<Record> {
         let is_first = self.life.deletion.is_none();
@@ -119,6 +124,11 @@ impl Fleet {
         let cluster = self.clusters.get(name)?;
         let is_given_up = !self.tasks.contains_key(cluster.life.deletion.as_ref()?);
         is_given_up.then(|| cluster.change_life(|life| life.deletion = None))
+    }
+
+    /// Returns `true` if a job from this time may have done more than a restored server knows.
+    pub fn is_before_restore(&self, created_at: u64) -> bool {
+        self.restoration.as_ref().is_some_and(|restore| created_at <= restore.restored_at)
     }
 
     /// Checks that an ended task still fits its cluster, which may have a deleted one's name.

@@ -3,8 +3,9 @@
 use crate::fixtures::*;
 use quorate_contract::Manifest;
 use quorate_fleet::{
-    ClusterOutcome, ContinueOptions, CreationRequest, Fleet, Halt, JobReport, LifecycleRecord,
-    Record, Refusal, Role, RunOutcome, Task, TaskRequest, TaskResult, Template, Token,
+    ClusterOutcome, ContinueOptions, CreationRequest, Fleet, Halt, Instance, JobReport, Leader,
+    LifecycleRecord, Limits, Record, Refusal, Role, RunOutcome, Task, TaskRequest, TaskResult,
+    Template, Token,
 };
 use serde_json::{Value, json};
 
@@ -109,6 +110,40 @@ fn cluster_gets_login_and_protection_when_ready() {
 }
 
 #[test]
+fn next_leader_finishes_a_creation() {
+    let mut fleet = two_teams();
+    let task = create(&mut fleet, json!({ "x-name": "new" }));
+    let requested = fleet.clusters["new"].clone();
+    let [first, second] = [1, 2].map(|number| {
+        let instance = Instance(number);
+        let leader = Leader { server: format!("s{number}"), instance, url: String::new() };
+        commit(&mut fleet, START, |fleet| fleet.elect("default", leader));
+        let limits = Limits { instance: Some(instance), ..LIMITS };
+        commit(&mut fleet, START, |fleet| fleet.advance_queues(START, &limits));
+        fleet.tasks[&task.id].clone()
+    });
+    assert!(first.state() == "running" && !second.is_in_try_of(&first));
+    // The same tag finds the machines, and the same file has the password.
+    let cluster = &fleet.clusters["new"];
+    assert_eq!((&cluster.spec, &cluster.life), (&requested.spec, &requested.life));
+    cluster.check_admits(&second).unwrap();
+    finish(&mut fleet, &second, TaskResult::Done, created());
+    assert!(fleet.clusters["new"].life.is_ready() && fleet.tasks.is_empty());
+}
+
+#[test]
+fn restored_server_doubts_a_creation_until_it_is_accepted() {
+    let mut fleet = two_teams();
+    create(&mut fleet, json!({ "x-name": "new" }));
+    assert!(!fleet.is_before_restore(START));
+    fleet.apply(&Record::Restored { copied_at: START, reviewer: "admin".into() }, START + MINUTE);
+    assert!(fleet.is_before_restore(START) && !fleet.is_before_restore(START + HOUR));
+    commit(&mut fleet, START + HOUR, |fleet| vec![fleet.clusters["new"].accept_as_created()]);
+    assert!(fleet.clusters["new"].life.is_ready());
+    assert_eq!(fleet.clusters_from("a").count(), 1);
+}
+
+#[test]
 fn creation_keeps_to_template_and_scope() {
     let mut fleet = two_teams();
     for (arguments, code) in [
@@ -118,6 +153,9 @@ fn creation_keeps_to_template_and_scope() {
         (json!({ "x-name": "ring-b" }), "name-taken"),
         (json!({ "x-name": "n", "x-new-machines": ["2 dc=a", "2 dc=b"] }), "too-many-nodes"),
         (json!({ "x-name": "n", "x-new-host": "10.0.0.1" }), "invalid-value"),
+        (json!({ "x-name": "n", "x-tarball-url": "https://a.invalid" }), "invalid-value"),
+        (json!({ "x-name": "n", "x-conf-dir": "/etc" }), "invalid-value"),
+        (json!({ "x-name": "n", "x-service": "true" }), "invalid-value"),
         (json!({ "x-name": "n", "x-cluster-name": "ring-b" }), "invalid-value"),
         (json!({ "x-name": "n", "x-admin-password-from": "file:a" }), "invalid-value"),
     ] {
@@ -143,6 +181,10 @@ fn restore_reads_only_sources_in_scope() {
     };
     for arguments in [json!({ "x-name": "n", "x-from-cluster": "b" }), json!({ "x-name": "n" })] {
         assert_eq!(restore(&fleet, arguments).unwrap_err().code, "unknown-cluster");
+    }
+    for name in ["x-store", "x-encrypt-key-from", "x-tag"] {
+        let arguments = json!({ "x-name": "n", "x-from-cluster": "a", name: "file:///b" });
+        assert_eq!(restore(&fleet, arguments).unwrap_err().code, "invalid-value", "{name}");
     }
     let copy = restore(&fleet, json!({ "x-name": "n", "x-from-cluster": "a" })).unwrap();
     let task = begin_deletion(&mut fleet, "a");
