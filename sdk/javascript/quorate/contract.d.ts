@@ -139,6 +139,8 @@ export type ArgumentRole =
   | 'keyspaces'
   /** With it, the command leaves out some data, so a backup is not complete. */
   | 'narrows-scope'
+  /** Its values are tables that a repair leaves out, each as `TABLE` or `KEYSPACE.TABLE`. */
+  | 'excluded-tables'
   /** With it, the command changes nothing. Needs the grant `skip-confirmation`. */
   | 'only-reads'
   /** A cluster cannot save a value for it. */
@@ -195,7 +197,17 @@ export type ArgumentRole =
    * The secret key of the store. With the cluster's saved `store`, it gets the saved
    * `encrypt-key-from`. Needs the permission `remote-secrets`.
    */
-  | 'store-key';
+  | 'store-key'
+  /**
+   * A text that names a new place for the command's result. With it, the command's role
+   * `irreversible` does not apply, and the stages alone decide the job's effect.
+   */
+  | 'makes-copy'
+  /**
+   * The `cluster_name` of the cluster whose backup a new cluster gets. On a server, a request
+   * names a cluster in its token's scope, and the server fills in its `cluster_name`.
+   */
+  | 'source-cluster';
 
 /** The new state of a backup. */
 export type BackupChange =
@@ -204,13 +216,18 @@ export type BackupChange =
   /** The damage that was known before this job is gone. */
   | 'intact'
   /** The backup was deleted. */
-  | 'removed';
+  | 'removed'
+  /**
+   * This job reads all of the backup. That counts once its last stage is done on all its
+   * nodes.
+   */
+  | 'verified';
 
 /** The answer of `backups.context`. */
 export type BackupContext = {
   /**
-   * The last drills that have passed or found damage, oldest first. The store may not know of
-   * that damage yet.
+   * The last drills of the job's store that have passed or found damage, oldest first. The
+   * store may not know of that damage yet.
    */
   drills?: DrillResult[];
   /**
@@ -250,6 +267,11 @@ export type BackupReport =
     tag: string;
     /** The address of the node whose part it is. */
     node: string;
+    /**
+     * The `created-ms` of the job that made the backup. With it, a pass does not end the alarm
+     * for a newer backup.
+     */
+    backup?: number;
   }
   /** The state of earlier backups has changed. */
   | {
@@ -260,6 +282,15 @@ export type BackupReport =
     to: BackupChange;
     /** The ring of the backups; `None` for the job's ring. */
     ring?: RingRecord;
+  }
+  /**
+   * The job's store has these backups now. The dashboard reads this report from a dry run, and
+   * the history ignores it.
+   */
+  | {
+    event: 'listed';
+    /** The backups, in any order. Several reports add up. */
+    backups: ListedBackup[];
   };
 
 /** The kinds of `RingChange`. */
@@ -328,10 +359,17 @@ export type ClusterChange =
 export type CommandHelp = {
   /** Example calls, each without `quorate` and the command's name: `-c prod --canary`. */
   examples?: string[];
+  /**
+   * The fields of the dashboard's form, in order. If there are any, the other optional
+   * arguments are folded away.
+   */
+  form?: FormField[];
   /** The group in `quorate --help`. Without one, the command is listed with the user's own. */
   group?: HelpGroup;
   /** Hints for common mistakes in the command line. */
   hints?: UsageHint[];
+  /** The buttons and lists of the dashboard that this command serves. */
+  offers?: Offer[];
   /** The place in the group, lowest first. Commands without one come last. */
   position?: number;
   /** The help shows `--impact`, because only the operator knows the command's effect. */
@@ -370,7 +408,12 @@ export type CommandRole =
    * It tests a restore on its new hosts, which are its only targets and never join the ring.
    * Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
    */
-  | 'drill';
+  | 'drill'
+  /**
+   * It repairs tables, so a server warns if its schedules are too far apart for their
+   * `gc_grace_seconds`.
+   */
+  | 'repair';
 
 /** A condition of the current node that `cluster.wait` can wait for. */
 export type Condition =
@@ -511,6 +554,23 @@ export type ErrorExtra = {
   value?: string;
 };
 
+/** The kind of the values of a field. */
+export type FieldContent =
+  /** The address of a node. */
+  | 'node'
+  /** The name of a data center. */
+  | 'data-center'
+  /** The name of a rack. */
+  | 'rack'
+  /** The name of a keyspace. */
+  | 'keyspace'
+  /** `KEYSPACE.TABLE`, or also a keyspace if the value name is `KS[.TABLE]`. */
+  | 'table'
+  /** The tag of a backup in the cluster's store. */
+  | 'backup'
+  /** The share of the time in which a repair works, up to 1. */
+  | 'intensity';
+
 /** The metadata of a file or directory. */
 export type FileFacts = {
   /** The path with symbolic links resolved. */
@@ -529,6 +589,22 @@ export type FileFacts = {
 
 /** The `extra` member of a finished action. It has no members yet. */
 export type FinishedExtra = Record<string, unknown>;
+
+/** The field of one argument in a command's form. */
+export type FormField = {
+  /** The name of the argument. */
+  argument: string;
+  /** A few words that name the field. */
+  label: string;
+  /** The kind of its values. If absent, the argument's roles and its value name decide. */
+  content?: FieldContent;
+  /** The values of its menu. Unlike `choices`, they do not limit the argument. */
+  menu?: string[];
+  /** The field is folded away, like the arguments without a field. */
+  rare?: boolean;
+  /** The field is shown only if one of these holds. Each is `ARGUMENT=VALUE`. */
+  when?: string[];
+};
 
 /** Nodes that the strategy allows to be out together. */
 export type Group = {
@@ -629,6 +705,37 @@ export type Keyspace = {
   /** The number of replicas of each range, over all data centers. */
   replicas: number;
 };
+
+/** A backup in a store. */
+export type ListedBackup = {
+  /** Its size on all nodes, if that is known. */
+  bytes?: number;
+  /** The `created-ms` of the job that made it; 0 if that is unknown. */
+  createdMs?: number;
+  /** It is not of the job's ring. */
+  otherRing?: boolean;
+  /** No purge removes it. */
+  pinned?: boolean;
+  /** Its state. */
+  state?: ListedState;
+  /** Its content, each as `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables. */
+  tables?: string[];
+  /** Its name. */
+  tag?: string;
+};
+
+/** The state of a `ListedBackup`. */
+export type ListedState =
+  /** It has every node of its ring. */
+  | 'complete'
+  /** It is finished, but lacks nodes. */
+  | 'partial'
+  /** Its job still runs, or has failed. */
+  | 'incomplete'
+  /** A file is missing or damaged. */
+  | 'damaged'
+  /** Its records cannot be read. */
+  | 'unreadable';
 
 /**
  * Facts that were just read from the node itself. A fact that the node did not report is
@@ -797,6 +904,14 @@ export type NodeFacts = {
 /** Status and state as `nodetool status` prints them. */
 export type NodeState = string;
 
+/** A use of a command for which the dashboard has a button or a list. */
+export type Offer = {
+  /** The use. */
+  purpose: Purpose;
+  /** The arguments that choose it, each as `ARGUMENT=VALUE`. A flag has the value `true`. */
+  arguments?: string[];
+};
+
 /** The policy for an action of which the host cannot find out whether it ended. */
 export type OnLost =
   /** The node fails. */
@@ -880,6 +995,23 @@ export type Proposal = {
   /** The groups in order. A group starts when the previous one is confirmed. */
   groups: Group[];
 };
+
+/** The uses that a command can offer. */
+export type Purpose =
+  /** It lists the backups in the cluster's store. */
+  | 'list-backups'
+  /** It shows the contents of a backup. */
+  | 'show-backup'
+  /** It protects a backup from purges. */
+  | 'pin-backup'
+  /** It ends that protection. */
+  | 'unpin-backup'
+  /** It checks the files of a backup. */
+  | 'verify-backup'
+  /** It restores tables from a backup. */
+  | 'restore-backup'
+  /** It restarts Cassandra on a node. */
+  | 'restart-node';
 
 /**
  * The tokens after `start`, up to and including `end`. The range wraps around the ring if

@@ -79,6 +79,8 @@ ArgumentRole = Literal[
     "keyspaces",
     # With it, the command leaves out some data, so a backup is not complete.
     "narrows-scope",
+    # Its values are tables that a repair leaves out, each as `TABLE` or `KEYSPACE.TABLE`.
+    "excluded-tables",
     # With it, the command changes nothing. Needs the grant `skip-confirmation`.
     "only-reads",
     # A cluster cannot save a value for it.
@@ -130,6 +132,12 @@ ArgumentRole = Literal[
     # The secret key of the store. With the cluster's saved `store`, it gets the saved
     # `encrypt-key-from`. Needs the permission `remote-secrets`.
     "store-key",
+    # A text that names a new place for the command's result. With it, the command's role
+    # `irreversible` does not apply, and the stages alone decide the job's effect.
+    "makes-copy",
+    # The `cluster_name` of the cluster whose backup a new cluster gets. On a server, a request
+    # names a cluster in its token's scope, and the server fills in its `cluster_name`.
+    "source-cluster",
 ]
 
 # One argument of a command.
@@ -201,6 +209,9 @@ BackupChange = Literal[
     "intact",
     # The backup was deleted.
     "removed",
+    # This job reads all of the backup. That counts once its last stage is done on all its
+    # nodes.
+    "verified",
 ]
 
 # A drill that has passed, or has found damage.
@@ -242,8 +253,8 @@ RingRecord = TypedDict("RingRecord", {
 
 # The answer of `backups.context`.
 BackupContext = TypedDict("BackupContext", {
-    # The last drills that have passed or found damage, oldest first. The store may not know of
-    # that damage yet.
+    # The last drills of the job's store that have passed or found damage, oldest first. The
+    # store may not know of that damage yet.
     "drills": list[DrillResult],
     # A server runs the job. The command should then remove a ring's last complete backup only
     # if an argument with `needs-approval` allows that.
@@ -254,6 +265,38 @@ BackupContext = TypedDict("BackupContext", {
     "replication": dict[str, dict[str, str]],
     # The job's ring, without an id.
     "ring": RingRecord,
+}, total=False)
+
+# The state of a `ListedBackup`.
+ListedState = Literal[
+    # It has every node of its ring.
+    "complete",
+    # It is finished, but lacks nodes.
+    "partial",
+    # Its job still runs, or has failed.
+    "incomplete",
+    # A file is missing or damaged.
+    "damaged",
+    # Its records cannot be read.
+    "unreadable",
+]
+
+# A backup in a store.
+ListedBackup = TypedDict("ListedBackup", {
+    # Its size on all nodes, if that is known.
+    "bytes": int | None,
+    # The `created-ms` of the job that made it; 0 if that is unknown.
+    "created-ms": int,
+    # It is not of the job's ring.
+    "other-ring": bool,
+    # No purge removes it.
+    "pinned": bool,
+    # Its state.
+    "state": ListedState,
+    # Its content, each as `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
+    "tables": list[str],
+    # Its name.
+    "tag": str,
 }, total=False)
 
 # A fact for the history of a cluster.
@@ -277,13 +320,19 @@ class BackupReportRestored(_BackupReportRestoredRequired, _BackupReportRestoredO
 
 # This job, which has the role `drill`, begins to restore a node's part of a backup. The
 # drill has passed once the job is done.
-BackupReportDrill = TypedDict("BackupReportDrill", {
+_BackupReportDrillRequired = TypedDict("_BackupReportDrillRequired", {
     "event": Literal["drill"],
     # The name of the backup.
     "tag": str,
     # The address of the node whose part it is.
     "node": str,
 })
+_BackupReportDrillOptional = TypedDict("_BackupReportDrillOptional", {
+    # The `created-ms` of the job that made the backup. With it, a pass does not end the alarm
+    # for a newer backup.
+    "backup": int | None,
+}, total=False)
+class BackupReportDrill(_BackupReportDrillRequired, _BackupReportDrillOptional): ...
 
 # The state of earlier backups has changed.
 _BackupReportChangedRequired = TypedDict("_BackupReportChangedRequired", {
@@ -299,11 +348,20 @@ _BackupReportChangedOptional = TypedDict("_BackupReportChangedOptional", {
 }, total=False)
 class BackupReportChanged(_BackupReportChangedRequired, _BackupReportChangedOptional): ...
 
+# The job's store has these backups now. The dashboard reads this report from a dry run, and
+# the history ignores it.
+BackupReportListed = TypedDict("BackupReportListed", {
+    "event": Literal["listed"],
+    # The backups, in any order. Several reports add up.
+    "backups": list[ListedBackup],
+})
+
 BackupReport = (
     BackupReportMade
     | BackupReportRestored
     | BackupReportDrill
     | BackupReportChanged
+    | BackupReportListed
 )
 
 # The kinds of `RingChange`.
@@ -374,6 +432,43 @@ ClusterChange = Literal[
     "delete",
 ]
 
+# The kind of the values of a field.
+FieldContent = Literal[
+    # The address of a node.
+    "node",
+    # The name of a data center.
+    "data-center",
+    # The name of a rack.
+    "rack",
+    # The name of a keyspace.
+    "keyspace",
+    # `KEYSPACE.TABLE`, or also a keyspace if the value name is `KS[.TABLE]`.
+    "table",
+    # The tag of a backup in the cluster's store.
+    "backup",
+    # The share of the time in which a repair works, up to 1.
+    "intensity",
+]
+
+# The field of one argument in a command's form.
+_FormFieldRequired = TypedDict("_FormFieldRequired", {
+    # The name of the argument.
+    "argument": str,
+    # A few words that name the field.
+    "label": str,
+})
+_FormFieldOptional = TypedDict("_FormFieldOptional", {
+    # The kind of its values. If absent, the argument's roles and its value name decide.
+    "content": FieldContent | None,
+    # The values of its menu. Unlike `choices`, they do not limit the argument.
+    "menu": list[str],
+    # The field is folded away, like the arguments without a field.
+    "rare": bool,
+    # The field is shown only if one of these holds. Each is `ARGUMENT=VALUE`.
+    "when": list[str],
+}, total=False)
+class FormField(_FormFieldRequired, _FormFieldOptional): ...
+
 # A group of commands in `quorate --help`.
 HelpGroup = Literal[
     # Set up and check.
@@ -397,14 +492,48 @@ UsageHint = TypedDict("UsageHint", {
     "text": str,
 })
 
+# The uses that a command can offer.
+Purpose = Literal[
+    # It lists the backups in the cluster's store.
+    "list-backups",
+    # It shows the contents of a backup.
+    "show-backup",
+    # It protects a backup from purges.
+    "pin-backup",
+    # It ends that protection.
+    "unpin-backup",
+    # It checks the files of a backup.
+    "verify-backup",
+    # It restores tables from a backup.
+    "restore-backup",
+    # It restarts Cassandra on a node.
+    "restart-node",
+]
+
+# A use of a command for which the dashboard has a button or a list.
+_OfferRequired = TypedDict("_OfferRequired", {
+    # The use.
+    "purpose": Purpose,
+})
+_OfferOptional = TypedDict("_OfferOptional", {
+    # The arguments that choose it, each as `ARGUMENT=VALUE`. A flag has the value `true`.
+    "arguments": list[str],
+}, total=False)
+class Offer(_OfferRequired, _OfferOptional): ...
+
 # A command's part of the help pages and of usage errors.
 CommandHelp = TypedDict("CommandHelp", {
     # Example calls, each without `quorate` and the command's name: `-c prod --canary`.
     "examples": list[str],
+    # The fields of the dashboard's form, in order. If there are any, the other optional
+    # arguments are folded away.
+    "form": list[FormField],
     # The group in `quorate --help`. Without one, the command is listed with the user's own.
     "group": HelpGroup | None,
     # Hints for common mistakes in the command line.
     "hints": list[UsageHint],
+    # The buttons and lists of the dashboard that this command serves.
+    "offers": list[Offer],
     # The place in the group, lowest first. Commands without one come last.
     "position": int | None,
     # The help shows `--impact`, because only the operator knows the command's effect.
@@ -434,6 +563,9 @@ CommandRole = Literal[
     # It tests a restore on its new hosts, which are its only targets and never join the ring.
     # Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
     "drill",
+    # It repairs tables, so a server warns if its schedules are too far apart for their
+    # `gc_grace_seconds`.
+    "repair",
 ]
 
 # A condition of the current node that `cluster.wait` can wait for.

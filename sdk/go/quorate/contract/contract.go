@@ -169,6 +169,9 @@ const ArgumentRoleKeyspaces = "keyspaces"
 // With it, the command leaves out some data, so a backup is not complete.
 const ArgumentRoleNarrowsScope = "narrows-scope"
 
+// Its values are tables that a repair leaves out, each as `TABLE` or `KEYSPACE.TABLE`.
+const ArgumentRoleExcludedTables = "excluded-tables"
+
 // With it, the command changes nothing. Needs the grant `skip-confirmation`.
 const ArgumentRoleOnlyReads = "only-reads"
 
@@ -244,6 +247,14 @@ const ArgumentRoleMaintenanceTime = "maintenance-time"
 // `encrypt-key-from`. Needs the permission `remote-secrets`.
 const ArgumentRoleStoreKey = "store-key"
 
+// A text that names a new place for the command's result. With it, the command's role
+// `irreversible` does not apply, and the stages alone decide the job's effect.
+const ArgumentRoleMakesCopy = "makes-copy"
+
+// The `cluster_name` of the cluster whose backup a new cluster gets. On a server, a request
+// names a cluster in its token's scope, and the server fills in its `cluster_name`.
+const ArgumentRoleSourceCluster = "source-cluster"
+
 // The new state of a backup.
 type BackupChange string
 
@@ -256,10 +267,14 @@ const BackupChangeIntact = "intact"
 // The backup was deleted.
 const BackupChangeRemoved = "removed"
 
+// This job reads all of the backup. That counts once its last stage is done on all its
+// nodes.
+const BackupChangeVerified = "verified"
+
 // The answer of `backups.context`.
 type BackupContext struct {
-	// The last drills that have passed or found damage, oldest first. The store may not know of
-	// that damage yet.
+	// The last drills of the job's store that have passed or found damage, oldest first. The
+	// store may not know of that damage yet.
 	Drills []DrillResult `json:"drills,omitzero"`
 
 	// A server runs the job. The command should then remove a ring's last complete backup only
@@ -278,7 +293,7 @@ type BackupContext struct {
 
 // A fact for the history of a cluster.
 type BackupReport struct {
-	// One of `made`, `restored`, `drill`, `changed`.
+	// One of `made`, `restored`, `drill`, `changed`, `listed`.
 	Event string `json:"event"`
 
 	// Only for `made`.
@@ -293,8 +308,11 @@ type BackupReport struct {
 	// Only for `drill`.
 	Node string `json:"node,omitzero"`
 
-	// Only for `changed`.
-	Backups []int64 `json:"backups,omitzero"`
+	// Only for `drill`.
+	Backup *int64 `json:"backup,omitzero"`
+
+	// Only for `changed`, `listed`.
+	Backups []ListedBackup `json:"backups,omitzero"`
 
 	// Only for `changed`.
 	To BackupChange `json:"to,omitzero"`
@@ -367,11 +385,18 @@ type CommandHelp struct {
 	// Example calls, each without `quorate` and the command's name: `-c prod --canary`.
 	Examples []string `json:"examples,omitzero"`
 
+	// The fields of the dashboard's form, in order. If there are any, the other optional
+	// arguments are folded away.
+	Form []FormField `json:"form,omitzero"`
+
 	// The group in `quorate --help`. Without one, the command is listed with the user's own.
 	Group HelpGroup `json:"group,omitzero"`
 
 	// Hints for common mistakes in the command line.
 	Hints []UsageHint `json:"hints,omitzero"`
+
+	// The buttons and lists of the dashboard that this command serves.
+	Offers []Offer `json:"offers,omitzero"`
 
 	// The place in the group, lowest first. Commands without one come last.
 	Position *int64 `json:"position,omitzero"`
@@ -411,6 +436,10 @@ const CommandRoleIrreversible = "irreversible"
 // It tests a restore on its new hosts, which are its only targets and never join the ring.
 // Its schedules set the deadline of the drill alarm. Needs the grant `report-backups`.
 const CommandRoleDrill = "drill"
+
+// It repairs tables, so a server warns if its schedules are too far apart for their
+// `gc_grace_seconds`.
+const CommandRoleRepair = "repair"
 
 // A condition of the current node that `cluster.wait` can wait for.
 type Condition struct {
@@ -514,6 +543,30 @@ type ErrorExtra struct {
 	Value string `json:"value,omitzero"`
 }
 
+// The kind of the values of a field.
+type FieldContent string
+
+// The address of a node.
+const FieldContentNode = "node"
+
+// The name of a data center.
+const FieldContentDataCenter = "data-center"
+
+// The name of a rack.
+const FieldContentRack = "rack"
+
+// The name of a keyspace.
+const FieldContentKeyspace = "keyspace"
+
+// `KEYSPACE.TABLE`, or also a keyspace if the value name is `KS[.TABLE]`.
+const FieldContentTable = "table"
+
+// The tag of a backup in the cluster's store.
+const FieldContentBackup = "backup"
+
+// The share of the time in which a repair works, up to 1.
+const FieldContentIntensity = "intensity"
+
 // The metadata of a file or directory.
 type FileFacts struct {
 	// The path with symbolic links resolved.
@@ -537,6 +590,27 @@ type FileFacts struct {
 
 // The `extra` member of a finished action. It has no members yet.
 type FinishedExtra struct{}
+
+// The field of one argument in a command's form.
+type FormField struct {
+	// The name of the argument.
+	Argument string `json:"argument"`
+
+	// A few words that name the field.
+	Label string `json:"label"`
+
+	// The kind of its values. If absent, the argument's roles and its value name decide.
+	Content FieldContent `json:"content,omitzero"`
+
+	// The values of its menu. Unlike `choices`, they do not limit the argument.
+	Menu []string `json:"menu,omitzero"`
+
+	// The field is folded away, like the arguments without a field.
+	Rare bool `json:"rare,omitzero"`
+
+	// The field is shown only if one of these holds. Each is `ARGUMENT=VALUE`.
+	When []string `json:"when,omitzero"`
+}
 
 // Nodes that the strategy allows to be out together.
 type Group struct {
@@ -630,6 +704,48 @@ type Keyspace struct {
 	// The number of replicas of each range, over all data centers.
 	Replicas int64 `json:"replicas"`
 }
+
+// A backup in a store.
+type ListedBackup struct {
+	// Its size on all nodes, if that is known.
+	Bytes *int64 `json:"bytes,omitzero"`
+
+	// The `created-ms` of the job that made it; 0 if that is unknown.
+	CreatedMS int64 `json:"created-ms,omitzero"`
+
+	// It is not of the job's ring.
+	OtherRing bool `json:"other-ring,omitzero"`
+
+	// No purge removes it.
+	Pinned bool `json:"pinned,omitzero"`
+
+	// Its state.
+	State ListedState `json:"state,omitzero"`
+
+	// Its content, each as `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
+	Tables []string `json:"tables,omitzero"`
+
+	// Its name.
+	Tag string `json:"tag,omitzero"`
+}
+
+// The state of a `ListedBackup`.
+type ListedState string
+
+// It has every node of its ring.
+const ListedStateComplete = "complete"
+
+// It is finished, but lacks nodes.
+const ListedStatePartial = "partial"
+
+// Its job still runs, or has failed.
+const ListedStateIncomplete = "incomplete"
+
+// A file is missing or damaged.
+const ListedStateDamaged = "damaged"
+
+// Its records cannot be read.
+const ListedStateUnreadable = "unreadable"
 
 // Facts that were just read from the node itself. A fact that the node did not report is
 // absent.
@@ -811,6 +927,15 @@ type NodeFacts struct {
 // Status and state as `nodetool status` prints them.
 type NodeState string
 
+// A use of a command for which the dashboard has a button or a list.
+type Offer struct {
+	// The use.
+	Purpose Purpose `json:"purpose"`
+
+	// The arguments that choose it, each as `ARGUMENT=VALUE`. A flag has the value `true`.
+	Arguments []string `json:"arguments,omitzero"`
+}
+
 // The policy for an action of which the host cannot find out whether it ended.
 type OnLost string
 
@@ -908,6 +1033,30 @@ type Proposal struct {
 	// The groups in order. A group starts when the previous one is confirmed.
 	Groups []Group `json:"groups"`
 }
+
+// The uses that a command can offer.
+type Purpose string
+
+// It lists the backups in the cluster's store.
+const PurposeListBackups = "list-backups"
+
+// It shows the contents of a backup.
+const PurposeShowBackup = "show-backup"
+
+// It protects a backup from purges.
+const PurposePinBackup = "pin-backup"
+
+// It ends that protection.
+const PurposeUnpinBackup = "unpin-backup"
+
+// It checks the files of a backup.
+const PurposeVerifyBackup = "verify-backup"
+
+// It restores tables from a backup.
+const PurposeRestoreBackup = "restore-backup"
+
+// It restarts Cassandra on a node.
+const PurposeRestartNode = "restart-node"
 
 // The tokens after `start`, up to and including `end`. The range wraps around the ring if
 // its end is not greater than its start.
