@@ -30,7 +30,7 @@ pub fn manifest() -> Manifest {
     arguments.extend(StoreOptions::arguments("off"));
     arguments.push(StoreOptions::key_argument());
     arguments.extend(Acceptance::arguments());
-    let default_login = "With lost roles: open although the default password may work";
+    let default_login = "With lost roles, accept the default password";
     arguments
         .push(Argument { tunable: true, ..argument("accept-default-login", Flag, default_login) });
     let [_, set] = new_dc::arguments();
@@ -79,7 +79,7 @@ fn help() -> CommandHelp {
     let examples = [
         "--name shop --store s3://backups/cassandra --tag nightly-2rwq63lq \
          --new-hosts hosts --dry-run",
-        "--name shop --store s3://backups/cassandra --tag nightly-2rwq63lq --new-hosts hosts",
+        "--file shop.toml --store s3://backups --tag latest",
     ];
     CommandHelp {
         hints: vec![machines::quoting_hint()],
