@@ -158,7 +158,8 @@ def test_it_reads_later_kinds_of_records(quorate: CommandLine, new: Release, ser
         try:
             wait_for("the shell to follow the events", lambda: shows_suspension("first-reason"))
             later("token create laptop --role viewer --person ann")
-            later("cluster template add small --provider netns")
+            server.write_secret("provider", "#!/bin/sh\nexit 1\n").chmod(0o700)
+            later("cluster template add small --provider provider")
             assert "cannot read" not in quorate("audit --limit 1000", "template")
             quorate("audit verify")
             later(f"audit archive {directory}/archive --until 2999-01-01")

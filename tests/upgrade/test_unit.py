@@ -58,12 +58,12 @@ def assert_is_in_sandbox(machine: ServerMachine) -> None:
 
 def back_up(machine: ServerMachine) -> str:
     """Makes a backup by hand, and a later one on the schedule. Returns the first one's file."""
+    machine.type(backup_step("openssl rand"))
+    machine.type(f"cp -p {HOME}/secrets/server.key /srv")
     machine.type(backup_step(f"-m 700 {BACKUPS}"))
     machine.type(backup_step("quorate server backup /"))
     [by_hand] = machine.path(BACKUPS).iterdir()
     machine.admin.create_token("between", "viewer")
-    machine.type(backup_step("openssl rand"))
-    machine.type(f"cp -p {HOME}/secrets/server.key /srv")
     machine.add_options(backup_step("--backup-key-from file:"))
     machine.type("systemctl restart quorate")
     machine.wait_until_serving()
@@ -114,6 +114,7 @@ def test_server_is_upgraded_wiped_and_restored(old: Release, new: Release, mock:
             new_cli("server alarms", "restored")
             review = new_cli("server review", "The server is suspended")
             assert late in review and "yearly" in review and ("between" in review) == (commands == newest)
+            new_cli(f"health -c {cluster.name} --quick", cluster.hosts[0].address)
             new_cli(f"cancel {late}")
             new_cli("server review --accept", "works again")
             assert {job: new_cli(f"logs {job}") for job in jobs} == jobs
@@ -126,3 +127,34 @@ def test_server_is_upgraded_wiped_and_restored(old: Release, new: Release, mock:
                 quorate("audit verify")
         old_cli(run_line(cluster, "last"), "all 3 nodes done")
         assert "Failed with result" not in machine.log()
+
+
+def test_server_goes_back_to_the_old_release(old: Release, new: Release, mock: MockClusters, directory: Path) -> None:
+    cluster = mock.clusters[0]
+    with ServerMachine(directory) as machine:
+        machine.set_up()
+        quorate = CommandLine(old, directory, machine.login)
+        start(machine, old, mock)
+        quorate(f"suspend -c {cluster.name} --for 1h --reason upgrade")
+        queued = quorate(f"{run_line(cluster, 'queued')} --detach").split()[0]
+        machine.install(new)
+        machine.type("systemctl restart quorate")
+        machine.wait_until_serving()
+        quorate(f"suspend -c {cluster.name} --end")
+        machine.admin.wait_for_task(queued)
+        lost = machine.admin.create_token("lost", "viewer")
+
+        machine.type("systemctl stop quorate")
+        machine.install(old)
+        refused = machine.run("sudo", "-u", "quorate", f"QUORATE_HOME={HOME}", "quorate", "serve")
+        assert refused.returncode == 3 and "a newer quorate wrote it" in refused.stderr, refused
+        migrated, copy = backup_step("server.db*"), backup_step("before-upgrade")
+        machine.type(f"cd {HOME}; mv {migrated} /root; mv {copy} server/server.db; systemctl start quorate")
+        machine.wait_until_serving()
+        lost.request("GET", "tasks").expect(401)
+        quorate(f"suspend -c {cluster.name} --end")
+        wait_for("the task that has run meanwhile to end", lambda: machine.admin.get(f"tasks/{queued}")["ended"])
+        quorate(run_line(cluster, "back"), "all 3 nodes done")
+        assert ran(cluster) == [["queued", "back"]] * 3
+        quorate("jobs", queued)
+        quorate("audit verify")
