@@ -56,7 +56,8 @@ async fn survey(
     cluster: &Cluster,
     address: String,
 ) -> Result<ClusterSurvey, Problem> {
-    let request = TaskRequest { host: vec![address], ..TaskRequest::default() };
+    let request =
+        TaskRequest { command: "node".into(), host: vec![address], ..TaskRequest::default() };
     let (spec, home) = (request.to_spec(&cluster.name)?, state.session.home.clone());
     let caller = client(state, cluster)?.into_caller();
     Ok(ClusterSurvey::read_even_if_down(&caller, spec, || Ok(home)).await?)
