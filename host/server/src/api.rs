@@ -14,6 +14,7 @@ mod job_details;
 mod openapi;
 mod people;
 mod plugins;
+mod provider_change;
 mod query;
 mod queues;
 mod released_cli;

@@ -109,6 +109,14 @@ async fn running_node_of_half_created_cluster_is_deleted_by_a_job() {
     let (server, provider) = server_with_template(2).await;
     server.run("create --name shop --new-machines 2 --stop-after 1").await.code(4);
     server.run("cancel last").await.code(0);
+    // While the old provider fails, the job's journal names the machines that a new one must find.
+    let secrets = server.home.path().join(".quorate/secrets");
+    fs::rename(secrets.join("cloud"), secrets.join("other")).unwrap();
+    let script = "#!/bin/sh\ncat >/dev/null\necho '{\"machines\":[]}'\n";
+    fs::write(secrets.join("other"), script).unwrap();
+    let moved = server.run("cluster set shop --provider other").await;
+    moved.code(2).assert_stderr("no longer find these machines");
+    fs::copy(provider.path(), secrets.join("cloud")).unwrap();
     delete_shop(&server, "").await;
     server.run("watch last").await.code(4);
     assert_eq!(provider.nodes(), [0, 1]);

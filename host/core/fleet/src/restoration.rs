@@ -90,8 +90,8 @@ impl Fleet {
         Err(Refusal::conflict("last-admin", message, hint))
     }
 
-    /// Returns the risk of deleting a cluster that was half created in the backup. Such a deletion
-    /// checks for no clients, but the creation may have ended since.
+    /// Returns the risk of deleting a cluster that was half created in the backup. The creation
+    /// may have ended since, so even a machine without a running node may hold data.
     pub(crate) fn restored_creation_risk(&self, cluster: &str) -> Option<String> {
         let creation = self.clusters.get(cluster)?.life.creation.as_ref()?;
         let risk = "deleting machines that may be in use since the server's backup";

@@ -1,6 +1,7 @@
 //! Routes for the clusters' settings, their health and the commands.
 use super::{
     call::{Call, etag},
+    provider_change,
     query::bad_query,
     released_cli,
 };
@@ -200,10 +201,14 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         }
         old => check(&call, &spec, old.as_ref().filter(|_| !is_new_ring), skip_check).await?,
     };
+    if let Some(old) = &old {
+        provider_change::check_finds_machines(&call, old, &spec).await?;
+    }
     call.commit(move |fleet, _, _| {
         let old = fleet.clusters.get(&name);
         precondition.check(&what, old.map(|old| old.version))?;
         let spec = with_protection(spec, old);
+        old.map_or(Ok(()), |old| provider_change::check_nothing_runs(fleet, old, &spec))?;
         check_tag_is_free(fleet, &name, &spec)?;
         fleet.check_move(&name, &spec)?;
         let version = fleet.next_version();

@@ -7,12 +7,14 @@ use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt};
 
 /// A provider that creates nothing, and writes the requested name to `machine.asked`. While the
-/// file `machine` exists, it lists one machine with the name in that file.
+/// file `machine` exists, it lists one machine with the name in that file. The region `far` has
+/// no machines, and the region `typo` does not exist.
 const PROVIDER: &str = r#"#!/bin/sh
 request=$(cat)
 field() { echo "$request" | sed -n 's/.*"'$1'": *"\([^"]*\)".*/\1/p'; }
 name=$(cat FILE 2>/dev/null)
 machine='{"name":"'$name'","id":"i-1","zone":"a","state":"stopped","tag":"'$(field tag)'"}'
+case $(field region) in far) machine= ;; typo) exit 69 ;; esac
 case $1 in
   list) [ -e FILE ] || machine=; echo "{\"machines\":[$machine]}" ;;
   delete) rm FILE; echo '{}' ;;
@@ -120,6 +122,14 @@ fn failed_creation_is_deleted_with_its_machines() {
         let body = merged(&template_body(), json!({ "settings": settings }));
         admin.with("if-match", "*").send("PUT clusters/new?check=false", &body).expect(status);
     }
+    let set_provider = |setting: &str| {
+        let settings = merged(&cluster["settings"], json!({ "provider-setting": [setting] }));
+        let body = merged(&template_body(), json!({ "settings": settings }));
+        admin.with("if-match", "*").send("PUT clusters/new?check=false", &body)
+    };
+    for setting in ["region=far", "region=typo", "region=near"] {
+        set_provider(setting).expect(200);
+    }
     let cancel = json!({ "instruction": "cancel" });
     ann.send(&format!("POST tasks/{task}/instructions"), &cancel).expect(200);
 
@@ -133,6 +143,9 @@ fn failed_creation_is_deleted_with_its_machines() {
     assert!(server.path("machine").exists());
 
     fs::rename(server.path("machine.asked"), server.path("machine")).unwrap();
+    set_provider("region=far").problem(422).contains("no longer find these machines: i-1");
+    set_provider("region=typo").problem(424);
+    set_provider("size=large").expect(200);
     let task = admin.submit("new", deletion("new"));
     admin.call(&format!("POST tasks/{task}/approve")).problem(403).code("own-task");
     ann.call(&format!("POST tasks/{task}/approve")).expect(200);
