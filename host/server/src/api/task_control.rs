@@ -14,6 +14,7 @@ use quorate_ports::{Instruction, JobId};
 use quorate_rest as rest;
 use quorate_schedule::JobSetting;
 use quorate_spec::{CommandRoles, parse_duration, parse_failure_budget, shell_quote};
+use std::sync::OnceLock;
 
 /// Returns all settings but the command's arguments. Windows go first: if they are refused,
 /// nothing else is changed.
@@ -243,6 +244,7 @@ async fn parse(
         rest::Instruction::Skip { node } => for_node(node, Instruction::Skip).await,
         rest::Instruction::Retry { node } => for_node(node, Instruction::Retry).await,
         rest::Instruction::Set(settings) => {
+            let forbidden = OnceLock::<Problem>::new();
             let check = |roles: &CommandRoles, argument: &Argument, text: &str| match takes_file(
                 argument,
             ) {
@@ -255,7 +257,8 @@ async fn parse(
                     Err(EngineError::usage(format!("only an admin may set {}", argument.name)))
                 }
                 false if needs_shell(roles, argument, text) => {
-                    call.token.check_shell(&argument.name).map_err(|it| Problem::from(it).into())
+                    let allowed = call.token.check_shell(&argument.name);
+                    allowed.map_err(|why| forbidden.get_or_init(|| why.into()).clone().into())
                 }
                 false => Ok(()),
             };
@@ -264,12 +267,11 @@ async fn parse(
                 check_may_set_windows(call, task)?;
             }
             check_approved_limits(call, session, task, &all).await?;
-            all.extend(
-                session
-                    .parse_tunables(job, &settings.arguments, check)
-                    .await
-                    .map_err(Problem::rejected)?,
-            );
+            let tunables = session.parse_tunables(job, &settings.arguments, check).await;
+            // A 403 lets a person's next group try. Other callers keep the released 422.
+            let forbidden = forbidden.get().filter(|_| !call.all_groups.owner.groups.is_empty());
+            let problem = |error| forbidden.cloned().unwrap_or_else(|| Problem::rejected(error));
+            all.extend(tunables.map_err(problem)?);
             match all.is_empty() {
                 true => Err(Refusal::invalid("set", "give at least one setting").into()),
                 false => Ok(all.into_iter().map(Instruction::Set).map(plain).collect()),

@@ -17,6 +17,7 @@ group = [
   { name = 'testers', role = 'operator', labels = { env = 'test' }, allow-shell = true },
   { name = 'readers', role = 'viewer', labels = { env = 'prod' } },
   { name = 'flushers', role = 'admin', labels = { env = 'prod' }, commands = ['flush'] },
+  { name = 'owners', role = 'admin', labels = { env = 'test' } },
 ]
 ";
 
@@ -220,6 +221,23 @@ fn groups_do_not_add_up() {
     // Her last task is the one on prod, whichever group asks.
     ann.send("POST tasks/last/instructions", &json!({ "instruction": "cancel" })).problem(403);
     assert_eq!(ann.items("tasks?state=queued").len(), 2);
+}
+
+#[test]
+fn set_with_free_text_tries_the_next_group() {
+    let setup = Setup::start(|_| {});
+    setup.server.add_simulated_cluster("test", 1, json!({ "env": "test" }));
+    let task = setup.server.admin().submit("test", command("repair"));
+    setup.server.admin().finish(&task, "done");
+    let body = json!({ "instruction": "set", "arguments": ["intensity=very low"] });
+    let set = |groups: &[&str]| {
+        let person = setup.terminal(json!({ "groups": groups }));
+        person.send(&format!("POST tasks/{task}/instructions"), &body)
+    };
+    set(&["owners"]).problem(422).contains("--allow-shell");
+    set(&["owners", "readers"]).problem(403).code("shell-not-allowed");
+    // This is the command's own answer, so the text has reached it.
+    set(&["owners", "testers"]).problem(422).contains("must be a number");
 }
 
 #[test]
