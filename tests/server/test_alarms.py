@@ -46,6 +46,23 @@ def test_stalled_journal_is_posted_and_ends_without_a_request(ground: Ground) ->
         assert "alarm (journal) has ended" in server.log()
 
 
+def test_alarm_that_ends_in_a_restart_is_cleared(ground: Ground) -> None:
+    store = ground.directory / "store"
+    store.touch()
+    options = ["--probe-interval", "100ms", "--backup-to", f"{store}/server/"]
+    with Receiver() as receiver, ground.server_in(ground.directory, *hook(ground, receiver), *options) as server:
+
+        def is_stored() -> bool:
+            return any("server-backup" in file.read_text() for file in server.home.glob("server/open-alarms/*"))
+
+        raised = posted(receiver, "server-backup", "raised")
+        wait_for("the alarm to be stored", is_stored)
+        del server.options[-2:]
+        server.restart()
+        assert posted(receiver, "server-backup", "cleared")["alarm"] == raised["alarm"]
+        wait_for("the alarm to be forgotten", lambda: not is_stored())
+
+
 def test_job_that_cannot_write_is_posted(ground: Ground) -> None:
     begun, gate = ground.directory / "begun", ground.directory / "gate"
     command = f"touch {begun}; until test -e {gate}; do sleep 0.2; done"

@@ -89,13 +89,16 @@ impl Alarm {
         }
     }
 
-    /// Returns the sentence for its beginning or its end.
-    pub(crate) fn line(&self, is_raised: bool) -> String {
-        let (kind, text) = (self.kind.as_str(), &self.text);
-        match is_raised {
-            true => format!("alarm ({kind}): {text}"),
-            false => format!("alarm ({kind}) has ended; it was: {text}"),
-        }
+    fn line(&self, is_raised: bool) -> String {
+        change_line(self.kind.as_str(), &self.text, is_raised)
+    }
+}
+
+/// Returns the sentence for an alarm's beginning or its end.
+pub(crate) fn change_line(kind: &str, text: &str, is_raised: bool) -> String {
+    match is_raised {
+        true => format!("alarm ({kind}): {text}"),
+        false => format!("alarm ({kind}) has ended; it was: {text}"),
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Whoever owns the database could rewrite a chain that nobody has seen.
 pub(crate) mod alarm_posts;
+mod open_alarms;
 pub(crate) mod webhook;
 
 use crate::{

@@ -1,7 +1,10 @@
 //! Chooses the files of the home directory for a backup. An unknown file may be a secret, or a
 //! directory of backups, so it is only named.
 use super::archive::{ArchiveWriter, BackupManifest};
-use crate::{files::directories::file_error, store::schema::COPY_BEFORE_UPGRADE};
+use crate::{
+    files::directories::{OPEN_ALARMS, file_error},
+    store::schema::COPY_BEFORE_UPGRADE,
+};
 use quorate_engine::EngineError;
 use std::{
     fs, io,
@@ -21,7 +24,7 @@ fn kind_of(name: &Path) -> FileKind {
         // Closing a database's file would release the locks that SQLite holds in this process.
         ["state.db" | "state.db-wal" | "state.db-shm" | "cache" | ".cache" | "shell-history"]
         | ["server", "server.db" | "server.db-wal" | "server.db-shm" | "database.json"]
-        | ["server", "admin-token" | "backup-work" | COPY_BEFORE_UPGRADE]
+        | ["server", "admin-token" | "backup-work" | COPY_BEFORE_UPGRADE | OPEN_ALARMS]
         | ["jobs", _, "lock"] => FileKind::Ignored,
         ["server" | "machines" | "plugins.lock" | "policy.toml"]
         | ["plugins" | "commands" | "components" | "jobs", ..]

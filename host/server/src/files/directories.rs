@@ -7,6 +7,7 @@
 //! HOME/server/database.json  in that case, which database has it
 //! HOME/server/admin-token    the first token
 //! HOME/server/blobs/         uploaded files
+//! HOME/server/open-alarms/   for each webhook, the alarms whose end it has not been told
 //! HOME/server/tls-{cert,key}.pem
 //! ```
 use quorate_engine::EngineError;
@@ -21,6 +22,9 @@ use std::{
 
 /// The directory with the files that a restore has not yet put in place.
 pub(crate) const UNFINISHED_RESTORE: &str = "server/restoring";
+
+/// The directory in `server` with each webhook's open alarms.
+pub(crate) const OPEN_ALARMS: &str = "open-alarms";
 
 /// A child of a killed server can hold its lock for a moment.
 const LOCK_TRIES: u32 = 20;

@@ -59,7 +59,7 @@ fn signature(key: &hmac::Key, id: &str, seconds: u64, body: &str) -> String {
 pub(crate) struct Webhook {
     pub(super) state: Arc<State>,
     /// The path of the file with its URL, which identifies it across restarts.
-    name: String,
+    pub(super) name: String,
     receiver: WebhookReceiver,
     key: hmac::Key,
     /// The time since which every post has failed.
