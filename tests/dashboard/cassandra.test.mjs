@@ -55,6 +55,7 @@ export async function runningRepairChangesItsIntensity() {
   try {
     const page = await logIn("/clusters/shop/repairs", settings.token, PHONE);
     await see(page, `#pace-${job}`, "Intensity 0.01");
+    await see(page, `#pace-${job} li`, /and \d more: waiting for its turn$/);
     await checkLayout(page);
     await page.getByLabel("Search the tables").fill("shop.ord");
     await see(page, "#repairs tbody tr:only-child", "shop.orders");

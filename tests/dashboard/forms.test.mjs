@@ -20,7 +20,9 @@ export async function selectorsWorkByKeyboardAndTouch() {
   await options.nth(2).tap();
   assert.equal(await field.inputValue(), "typed 10.0.11.180 10.0.0.2 ");
 
-  await waitFor("the ring", () => page.evaluate(async () => (await (await fetch("/suggestions?cluster=shop&of=racks")).json()).items.length));
+  const suggested = () => page.evaluate(async () => (await fetch("/suggestions?cluster=shop&of=keyspaces-and-tables")).json());
+  await waitFor("the tables", async () => !(await suggested()).detail);
+  assert.deepEqual((await suggested()).items.slice(0, 4).map(([name]) => name), ["shop", "shop.customers", "shop.orders", "system"]);
   const tables = page.getByLabel("Keyspaces or tables");
   await tables.fill("other.table\nsho");
   await page.getByRole("option", { name: "shop", exact: true }).tap();

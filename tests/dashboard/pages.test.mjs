@@ -44,7 +44,7 @@ export async function findingIsDeclinedAndAccepted() {
   await see(viewer, "main", "No open findings");
   try {
     await save({ heal: "seeds-drift=propose", "heal-wait": "seeds-drift=0s" });
-    await see(page, "#cluster-lab", /^has findings.*never backed up.*1 open finding/);
+    await see(page, "#cluster-lab", /^has findings.*no backup known.*1 open finding/);
     await page.getByRole("link", { name: "See the findings" }).click();
     await see(page, "#finding-f1", /has no seed in dc1.*quorate seeds -c lab.*set to propose/s);
     await see(viewer, "#finding-f1", "open");

@@ -173,13 +173,15 @@ fn argument_field(
     let others = argument.conflicts.iter().filter(|other| !roles.spellings.is_hidden(other));
     let others = Vec::from_iter(others.map(|other| roles.spellings.own_flag(other)));
     let conflicts = format!("Not together with --{}", others.join(", --"));
+    // Most conflicts of a usual field are with folded ones. The plan reports any that occurs.
+    let is_usual = declared_field(command, argument).is_some_and(|field| !field.rare);
     let listed = format!("Any of {}", argument.choices.join(", "));
     let notes = [
         (true, argument.help.trim_end_matches('.')),
         (argument.kind == ArgumentKind::Duration, "Such as `90s` or `10m`"),
         (is_list && !argument.choices.is_empty(), &listed),
         (is_list, "One per line"),
-        (!others.is_empty() && !excludes_tables(argument), &conflicts),
+        (!others.is_empty() && !is_usual && !excludes_tables(argument), &conflicts),
         (argument.secret, "`file:NAME` of a secret on the server, never the secret itself"),
         (lacks_shell, "It needs a token with --allow-shell"),
         (is_restricted && !lacks_shell, "Most values need a token with --allow-shell"),

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 /// The time for which a selector waits for the store.
 const STORE_WAIT: Duration = Duration::from_secs(20);
 
-/// Returns each replicated table as `KEYSPACE.TABLE`, with Cassandra's own ones last.
+/// Returns each replicated table as `KEYSPACE.TABLE`, sorted.
 pub(super) async fn table_names(
     context: &PageContext,
     cluster: &Cluster,
@@ -24,7 +24,7 @@ pub(super) async fn table_names(
     let tables = history.table_statuses(&[], context.state.now());
     let mut names =
         Vec::from_iter(tables.iter().map(|row| format!("{}.{}", row.keyspace, row.table)));
-    names.sort_by_cached_key(|name| (name.starts_with("system_"), name.clone()));
+    names.sort();
     Ok(names)
 }
 

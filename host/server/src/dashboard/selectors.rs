@@ -108,6 +108,9 @@ pub(super) async fn reply(context: &PageContext) -> Result<Reply, Problem> {
     let selector: Selector = selector.map_err(|why| Refusal::invalid("of", why))?;
     let mut items = Vec::new();
     let problem = collect(context, &cluster, selector, &mut items).await.err();
+    if matches!(selector, Selector::Keyspaces | Selector::Tables | Selector::KeyspacesAndTables) {
+        items.sort_by_key(|(name, _)| name == "system" || name.starts_with("system_"));
+    }
     let detail = problem.map(|problem| problem.error.text);
     Ok(Reply::json(&json!({ "items": items, "detail": detail })))
 }

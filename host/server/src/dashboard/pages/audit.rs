@@ -13,14 +13,14 @@ use quorate_views::{clock_time, date_time, timestamp};
 
 const ROWS_PER_PAGE: usize = 50;
 
-/// Each filter's id, name, placeholder and label.
+/// Each filter's id, name, label and placeholder.
 const FILTERS: [[&str; 4]; 6] = [
-    ["search", "text", "Text", "A part of the text"],
-    ["by", "by", "Token or person", "The whole name of a token or a person"],
-    ["cluster", "cluster", "Cluster", "The cluster's whole name"],
-    ["kind", "kind", "Kind, such as token", "The beginning of the kind"],
-    ["since", "since", "Since, such as 7d", "Since this time in UTC, or this age"],
-    ["until", "until", "Until YYYY-MM-DD", "Before this time in UTC, or this age"],
+    ["search", "text", "Text", "any part"],
+    ["by", "by", "Token or person", "whole name"],
+    ["cluster", "cluster", "Cluster", "whole name"],
+    ["kind", "kind", "Kind of event", "such as token"],
+    ["since", "since", "Since (UTC)", "7d or 2030-01-31"],
+    ["until", "until", "Before (UTC)", "1h or 2030-01-31"],
 ];
 
 /// The number of characters of an entry's text on the page.
@@ -96,13 +96,16 @@ pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {
                 }
                 @if archived > 0 { p.muted { "Entries 1 to " (archived) " are archived." } }
             }
-            form.filters #filters role="search" {
-                @for [id, name, placeholder, label] in FILTERS {
-                    input id=(id) type="search" name=(name) value=(query.text(name)) size="16"
-                        placeholder=(placeholder) aria-label=(label);
+        }
+        form.labelled-filters #filters role="search" {
+            @for [id, name, label, placeholder] in FILTERS {
+                .field {
+                    label for=(id) { (label) }
+                    input id=(id) type="search" name=(name) value=(query.text(name))
+                        placeholder=(placeholder) autocapitalize="off";
                 }
-                button.without-script { "Filter" }
             }
+            button.without-script { "Filter" }
         }
         section.card #entries aria-label="Entries" { (entries) }
     };

@@ -32,12 +32,15 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
     let history = readings::history(state, &page.cluster).await?;
     let (reading, now) = (readings::backups(state, &page.cluster).latest(), state.now());
     let is_current = !reading.is_running && reading.problem.is_none();
-    let buttons = html! {
+    let search = html! {
+        (reading_age(&reading, now))
         form.filters #filters role="search" {
             input #search type="search" name="q" value=(query.text("q")) autocomplete="off"
                 placeholder="Tag, date, state or “pinned”" aria-label="Search the backups";
             button.without-script { "Filter" }
         }
+    };
+    let buttons = html! {
         (page.refresh_button())
         (page.role_button("Back up now", CommandRole::Backup, &[]))
     };
@@ -55,7 +58,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
         @if let Some(coverage) = state.live.coverage(name) {
             (card("last", "By this server", schedules, cluster_coverage::backup(&coverage, now)))
         }
-        (card("stored", "In the store", reading_age(&reading, now), rows))
+        (card("stored", "In the store", search, rows))
     };
     Ok(Page::live(format!("Backups of {name}"), "/", with_cluster(name, body)))
 }

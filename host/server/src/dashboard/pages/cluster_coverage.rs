@@ -113,7 +113,7 @@ pub(super) fn ages(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> 
             @match watched().filter_map(|row| row.repaired_at).min() {
                 Some(at) if unrepaired == 0 => { "repaired " (relative(at, now)) },
                 Some(_) => { (counted(unrepaired, "table")) " not repaired" },
-                None if unrepaired > 0 => "not repaired",
+                None if unrepaired > 0 => "no repair known",
                 None if status.tables_read_at.is_none() => "tables unknown",
                 None => "no repair needed",
             }
@@ -122,7 +122,7 @@ pub(super) fn ages(cluster: &Cluster, coverage: &CoverageSnapshot, now: u64) -> 
             @match &status.last_backup {
                 Some(last) => { "backed up " (relative(last.began_at, now)) },
                 None if is_lost => "no backup left",
-                None => "never backed up",
+                None => "no backup known",
             }
         } } }
     }
@@ -197,7 +197,7 @@ fn row(status: &TableStatus, button: Markup, now: u64) -> Markup {
     html! {
         tr {
             td { (badge(status.state)) }
-            td.mono { (status.keyspace) "." (status.table) }
+            td.mono.name { (status.keyspace) "." (status.table) }
             td data-label="last repair" { (age(status.repaired_at)) }
             td data-label="last full" { (age(status.fully_repaired_at)) }
             td data-label="gc_grace" { (status.gc_grace_s.map_or("?".into(), gc_grace_text)) }

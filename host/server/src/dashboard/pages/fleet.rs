@@ -221,7 +221,7 @@ fn row(state: &State, status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSumm
                 @if let Some(latency) = status.latencies().pop() { (latency_text(latency)) }
             }
             td { (versions) }
-            td {
+            td.ages {
                 @match state.live.coverage(&cluster.name) {
                     Some(coverage) => (ages(cluster, &coverage, state.now())),
                     None => span.muted { "unknown" },

@@ -87,6 +87,9 @@ fn fields(context: &PageContext, saved: &ClusterSpec, command: &Manifest, form: 
             Input { help: "A present or a deleted cluster", ..input }.select(&options)
         } else if has(own, ArgumentRole::Confirmation) {
             Input { help: "", is_required: true, ..input }.text()
+        } else if has(own, ArgumentRole::NewMachines) {
+            let help = "One line for each data center, such as `3` or `6 dc=east zones=a,b,c`";
+            Input { help, is_required: default.is_none(), ..input }.lines()
         } else if own.kind == ArgumentKind::Flag {
             input.checkbox()
         } else if own.repeated {
@@ -187,7 +190,7 @@ fn creation_form(
                 @match &plan {
                     Some(Ok(plan)) => (plan),
                     Some(Err(problem)) => (problem_notice(problem)),
-                    None => .card { (empty("No plan yet", "The plan creates no machine.")) },
+                    None => .card { (empty("No plan yet", "“Show the plan” creates nothing.")) },
                 }
             }
         }
@@ -238,11 +241,17 @@ pub(super) async fn render_deletion(context: &PageContext, name: &str) -> Result
     let action = path(&["clusters", name, "delete"]) + &query_string([("command", &*command.name)]);
     let body = html! {
         .heading { h1 { "Delete " (cluster_link(name)) } }
-        (notice(Tone::Warn, "All nodes stop once a second person has approved this. The \
-            cluster's schedules are removed. Its backups, its jobs and the audit log stay."))
-        form.card.body method="post" action=(action) data-quick {
-            (fields(context, &saved, &command, &Fields::default()))
-            .buttons { button.danger { "Ask for the deletion" } }
+        .columns {
+            form.card.body method="post" action=(action) data-quick {
+                (notice(Tone::Warn, "All nodes stop once a second person has approved this. The \
+                    cluster's schedules are removed. Its backups, its jobs and the audit log \
+                    stay."))
+                (fields(context, &saved, &command, &Fields::default()))
+                .buttons {
+                    button.danger { "Ask for the deletion" }
+                    a.button href=(path(&["clusters", name])) { "Cancel" }
+                }
+            }
         }
     };
     Ok(Page::fixed(format!("Delete {name}"), "/", body))

@@ -133,11 +133,12 @@ fn figures(node: &NodeReading, is_up: bool) -> Markup {
     let tile = |value: Option<String>, text: &str| {
         html! { .tile { b { (value.as_deref().unwrap_or("?")) } span { (text) } } }
     };
+    let load = if is_up { "load: the size of its data" } else { "last known load" };
     let heap = node.jvm.map(|jvm| format!("of {} heap is used", bytes_text(jvm.heap_max_bytes)));
     html! {
         .tiles #figures {
-            (tile(node.load_bytes.map(bytes_text), if is_up { "load" } else { "last known load" }))
-            (tile(node.compactions.map(|count| count.to_string()), "pending compactions"))
+            (tile(node.load_bytes.map(bytes_text), load))
+            (tile(node.compactions.map(|count| count.to_string()), "compactions run or wait"))
             (tile(node.jvm.map(|jvm| bytes_text(jvm.heap_used_bytes)),
                 heap.as_deref().unwrap_or("heap")))
             (tile(node.jvm.map(|jvm| duration(jvm.uptime_s.saturating_mul(1000))), "uptime"))
@@ -161,7 +162,7 @@ fn disks(disks: &[DiskUse]) -> Markup {
                 }
                 td data-label="used" { (bytes_text(disk.used_bytes)) }
                 td data-label="free" { (bytes_text(disk.free_bytes)) }
-                td.wide { (disk.holds.join(", ")) }
+                td.wide data-label="holds" { (disk.holds.join(", ")) }
             }
         }
     };
@@ -176,7 +177,7 @@ fn streams(stats: &NetStats) -> Markup {
             @let done = parts.clone().map(|part| part.done).sum::<u64>();
             @let total = parts.map(|part| part.total).sum::<u64>();
             tr {
-                td { (format!("{:?}", plan.operation)) }
+                td { (plan.operation.description()) }
                 td { (counted(plan.sessions.len(), "node")) }
                 td.progress {
                     (bar(&[(Tone::Busy, (done.saturating_mul(100) / total.max(1)) as usize)], 100))

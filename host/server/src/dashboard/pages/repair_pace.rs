@@ -59,12 +59,15 @@ fn pace(view: &JobView, argument: &str, may_set: bool, now: u64) -> Markup {
         .body {
             .summary role="group" aria-label="Intensity" {
                 b { "Intensity " (current.as_deref().unwrap_or("not set")) }
-                @for value in INTENSITIES.into_iter().filter(|_| may_set) {
-                    @let is_current = current.as_deref() == Some(value);
-                    button.primary[is_current] form="act" formaction=(target(value)) { (value) }
+                .segments {
+                    @for value in INTENSITIES.into_iter().filter(|_| may_set) {
+                        @let is_current = current.as_deref() == Some(value);
+                        button.primary[is_current] form="act" formaction=(target(value)) { (value) }
+                    }
                 }
                 span.muted {
-                    "At 0.5, replicas rest as long as they repair. At 1, they never rest."
+                    "Nodes take turns. At 0.5, they rest as long as they repair. "
+                    "At 1, they never rest."
                 }
             }
             (activities(view, now))
@@ -83,7 +86,11 @@ fn pace(view: &JobView, argument: &str, may_set: bool, now: u64) -> Markup {
 fn activities(view: &JobView, now: u64) -> Markup {
     let mut groups = BTreeMap::<String, Vec<&str>>::new();
     for node in view.job.in_phase(NodePhase::Running) {
-        groups.entry(node_activity(view, node, now)).or_default().push(&view.key(node).0);
+        // Percentages would split the waiting nodes into so many groups that they hide the work.
+        let count = view.progress_counts.get(&node).map(|count| format!(" {count}"));
+        let text = node_activity(view, node, now);
+        let text = count.and_then(|count| text.strip_suffix(&count)).unwrap_or(&text);
+        groups.entry(text.to_owned()).or_default().push(&view.key(node).0);
     }
     let mut groups = Vec::from_iter(groups.into_iter().filter(|(text, _)| !text.is_empty()));
     groups.sort_by_key(|(_, nodes)| nodes.len());

@@ -41,13 +41,13 @@ fn row(
     let row = html! {
         tr {
             td { b { (author) } }
-            td.wide {
+            td.wide data-label="schedules" {
                 @for schedule in schedules.iter().take(MAX_NAMES) {
                     a href=(path(&["schedules", &schedule.name])) { (schedule.name) } " "
                 }
                 (more(schedules.len()))
             }
-            td.wide {
+            td.wide data-label="jobs" {
                 @for task in tasks.iter().take(MAX_NAMES) { (job_link(&task.id)) " " }
                 (more(tasks.len()))
             }

@@ -24,7 +24,7 @@ fn node_page_shares_its_read_and_respects_roles() {
     let limited =
         admin.create_token("limited", "operator", json!({ "commands": ["node-stop"] })).log_in();
 
-    let first = open_with(&viewer, &node, "<b>0</b><span>pending compactions");
+    let first = open_with(&viewer, &node, "<b>0</b><span>compactions run or wait");
     let first = first.contains("commitlog").contains("streams no data").lacks("command=");
     let second = limited.open(&node).contains("command=node-stop").lacks("command=restart");
     let read_at = |page: Answer| page.between("Read <time", ">");
@@ -46,7 +46,7 @@ fn unknown_backups_are_never_an_empty_list() {
     let server = TestServer::start();
     let (admin, mut settings) = (server.admin(), server.idle_settings());
     let browser = admin.log_in();
-    open_with(&browser, "/", "never backed up");
+    open_with(&browser, "/", "no backup known");
     admin.call("GET clusters/idle/backups").problem(409).code("no-store");
     open_with(&browser, "/clusters/idle/backups", "has no saved store").lacks("No backups yet");
 
