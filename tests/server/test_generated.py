@@ -22,8 +22,8 @@ from tests.support.servers import Server, SimulatedCluster
 from tests.support.tools import GC_THRESHOLD, installed
 
 ADMIN_ROUTES = (
-    r"^(get_audit\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
-    r"|(put|delete)_templates_template"
+    r"^((get|post)_(audit|review)\w*|\w+[_-]tokens\w*|(put|delete)_clusters_cluster|put_blobs_digest"
+    r"|(put|delete)_templates_template|(get|delete)_people\w*"
     r"|post_healing_reset|(post|delete)_check.ins\w*)$"
 )
 

@@ -75,7 +75,7 @@ def test_no_secret_leaves_its_file(ground: Ground) -> None:
         names = {"cluster": "test", "task": task, "node": ground.test.seed, "schedule": "yearly"}
         template = {"provider": "cql", "cql-username": "ops", "cql-password-from": "file:cql"}
         admin.request("PUT", "templates/small", {"settings": template}).expect(201)
-        names["template"] = "small"
+        names |= {"template": "small", "token": "admin"}
         names["finding"] = wait_for("a finding", lambda: admin.items("findings"))[0]["id"]
         read_everything(admin, names)
         # The node refuses the CQL password, so that errors about it are written.
