@@ -75,6 +75,16 @@ def test_sighup_reloads_certificate(ground: Ground) -> None:
         assert new.key.read_text().splitlines()[1] not in server.log()
 
 
+def test_sighup_reloads_under_nohup(ground: Ground) -> None:
+    with ground.server() as server:
+        server.kill()
+        line: list[str | Path] = ["nohup", server.quorate, "serve", "--listen", server.listen, *server.options]
+        server.spawn(line, environment(server.home) | server.variables)
+        server.url = server.wait_for_log(r"listening on (\S+)\n")[1]
+        server.send_signal(signal.SIGHUP)
+        server.wait_for_log("no TLS files to reload")
+
+
 def test_client_certificate_stands_for_token(ground: Ground) -> None:
     authority, other_ca = (make_pair(ground.directory, name) for name in ("ca", "other-ca"))
     own, known, unknown = (make_pair(ground.directory, name, authority) for name in ("own", "known", "unknown"))

@@ -58,12 +58,14 @@ const SHUTDOWN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 fn main() -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().collect();
     let (_, normalized) = command_line::normalize(words.clone());
-    if ["serve", SERVE_ALIAS].contains(&command_line::first_word(&normalized)) {
+    let is_server = ["serve", SERVE_ALIAS].contains(&command_line::first_word(&normalized));
+    if is_server {
         allocator::limit_arenas();
     }
     raise_descriptor_limit();
+    let reloads = is_server && !words.iter().any(|word| word == "--demo");
     // Before anything is started.
-    if let Err(error) = control::signals::install_handlers() {
+    if let Err(error) = control::signals::install_handlers(reloads) {
         eprint_line(&format!("error: cannot install signal handlers: {error}"));
         return ExitCode::from(error_output::ExitStatus::NotStarted as u8);
     }

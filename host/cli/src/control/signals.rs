@@ -167,13 +167,16 @@ fn listeners() -> MutexGuard<'static, Vec<Listener>> {
 /// process can therefore delay a signal or keep a job from stopping. SIGTERM is always handled.
 /// SIGINT and SIGHUP are not if this process was started to ignore them (in the background of a
 /// shell without job control, or under nohup). Child processes get the default dispositions of all
-/// three.
+/// three. A process that `reloads` its files on SIGHUP gets that signal even under nohup.
 ///
 /// # Errors
 /// The system lacks the resources for it.
-pub(crate) fn install_handlers() -> io::Result<()> {
+pub(crate) fn install_handlers(reloads: bool) -> io::Result<()> {
     restore_defaults_for_children();
-    let optional = [SIGINT, SIGHUP].into_iter().filter(|signal| !was_ignored(*signal));
+    let only_reloads = move |signal: i32| reloads && signal == SIGHUP;
+    let optional = [SIGINT, SIGHUP]
+        .into_iter()
+        .filter(|signal| only_reloads(*signal) || !was_ignored(*signal));
     let mut signals = iterator::Signals::new(optional.chain([SIGTERM]))?;
     let signal_loop = move || {
         for signal in signals.forever() {
@@ -182,7 +185,7 @@ pub(crate) fn install_handlers() -> io::Result<()> {
                 SIGHUP => StopSignal::HangUp,
                 _ => StopSignal::Terminate,
             };
-            if !dispatch(request) {
+            if !dispatch(request) && !only_reloads(signal) {
                 terminate_by_signal(signal);
             }
         }
