@@ -54,7 +54,8 @@ def test_archives_verify_with_and_without_the_server(ground: Ground) -> None:
         assert "verified entries 1 to" in audit(server, "verify", second, first, "--head", head).stdout
     assert server.run("audit", "verify", first, second).returncode == 0
     first.write_text(first.read_text().replace("admin", "other"))
-    assert server.run("audit", "verify", first, second).returncode == 1
+    broken = server.run("audit", "verify", first, second)
+    assert broken.returncode == 1 and f"failed in {first}" in broken.stderr, broken
 
 
 def test_late_standbys_take_an_archive_for_no_rollback(ground: Ground) -> None:

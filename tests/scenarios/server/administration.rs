@@ -51,7 +51,13 @@ async fn schedule_and_approval_run_and_are_audited() {
     assert_eq!(added.out.matches("-02-29 03:00 UTC").count(), 5, "{}", added.out);
     let own = "schedule add mine --cron '0 3 29 2 *' --zone UTC -- status -c prod";
     server.run_with("QUORATE_TOKEN", &secret, own).await.code(0);
+    let detached = "run -c prod --impact none --command true --detach";
+    let queued = server.run_with("QUORATE_TOKEN", &secret, detached).await.code(0);
+    let task = queued.assert_stderr("needs an approval").out;
+    server.run(&format!("cancel {}", task.trim())).await.code(0);
     server.run("token revoke ann").await.code(0).assert_stdout("schedule mine  prod     active");
+    server.run("token revoke ann --pause").await.code(3).assert_stderr("token pause NAME");
+    server.run("token pause anne").await.code(0).assert_stderr("nothing was paused");
     server.run("token pause ann").await.code(0).assert_stdout("schedule mine  prod     paused");
     let found = server.json("audit --by ann -c prod --kind schedule --since 1h").await;
     assert_eq!(found["entries"].as_array().unwrap().len(), 1, "{found}");

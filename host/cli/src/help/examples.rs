@@ -141,7 +141,7 @@ pub(super) const EXAMPLES: &[&str] = &[
     "token pause ops --dry-run",
     "audit --by ops --since 7d",
     "audit verify",
-    "audit archive audit-2030.jsonl --until 2031-01-01",
+    "audit archive audit-1.jsonl --until 365d",
     "audit verify --output json",
     "completions bash > ~/.local/share/bash-completion/completions/quorate",
     "completions fish > ~/.config/fish/completions/quorate.fish",

@@ -64,6 +64,9 @@ fn newest_matches(
             archived.seq
         ));
     }
+    if entries.is_empty() {
+        eprint_line("quorate: no entry matches; --by and --cluster need a whole name");
+    }
     entries.reverse();
     Ok(entries)
 }

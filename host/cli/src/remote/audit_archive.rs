@@ -90,7 +90,8 @@ impl Archive {
                     each(&entry);
                 }
                 Some(Line::End(head)) if head == check.head => {
-                    if self.lines.fill_buf().is_ok_and(|rest| rest.is_empty()) {
+                    let mut rest = self.lines.by_ref().bytes();
+                    if rest.all(|byte| byte.is_ok_and(|byte| byte.is_ascii_whitespace())) {
                         return Ok(());
                     }
                     break "the archive has more text after its end";
@@ -224,6 +225,8 @@ mod tests {
             assert_eq!(check(&text.replace('\n', "\r\n")), Ok(Ok(3)));
             assert_eq!(check(&text.replace("admin", "other")), Ok(Err(2)));
             assert_eq!(check(&text.repeat(2)), Ok(Err(4)));
+            assert_eq!(check(&format!("{text}\n \r\n")), Ok(Ok(3)));
+            assert_eq!(check(&format!("{text}\nx")), Ok(Err(4)));
             for line in 1..=4 {
                 let mut lines = Vec::from_iter(text.lines());
                 lines.remove(line);

@@ -6,7 +6,10 @@ use super::{
     audit_chain::{BadEntry, ChainCheck, archive_head, download},
     listing::{cell, print_as},
 };
-use crate::args::{ChainHead, FormatArg};
+use crate::{
+    args::{ChainHead, FormatArg},
+    ui::stdout_stderr::eprint_line,
+};
 use quorate_engine::EngineError;
 use quorate_fleet::Record;
 use quorate_rest::{AuditEntry, StateCheck};
@@ -76,8 +79,10 @@ fn check_chain(
             let text = format!("{} repeats entries of another file", archive.path.display());
             return Err(EngineError::usage(text).hint("leave one of them out"));
         }
+        let path = archive.path.clone();
         archive.read(&mut check, |_| ())?;
         if check.bad.is_some() {
+            eprint_line(&format!("quorate: the check has failed in {}", path.display()));
             return Ok((first, check));
         }
     }

@@ -36,9 +36,13 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         ControlFlow::Break(code) => return Ok(code),
     };
     logging::init(&matches)?;
-    let client = &ApiClient::from_environment(url)?;
+    let first = first_word(&words);
+    // A login needs no token, so a missing token file must not prevent it.
+    let is_login = first == "login" && !commands.manifests.iter().any(|own| own.name == first);
+    let client =
+        &if is_login { ApiClient::new(url, None)? } else { ApiClient::from_environment(url)? };
     let inner = matches.subcommand().and_then(|(_, inner)| inner.subcommand_name());
-    match (first_word(&words), inner) {
+    match (first, inner) {
         (par::NAME, _) | ("plan", Some(par::NAME)) => return Err(local_only(par::NAME)),
         (verb @ "jobs", Some(inner)) => return Err(local_only(&format!("{verb} {inner}"))),
         _ => {}

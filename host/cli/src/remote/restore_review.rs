@@ -74,7 +74,8 @@ fn review_text(review: &RestoreReview) -> String {
         ),
         Some(
             "Check `quorate cluster list` and `quorate cluster template list` too.\n\
-             A cluster that is listed as `creating` may be in use by now."
+             A cluster that is listed as `creating` may be in use by now.\n\
+             Run `quorate health -c CLUSTER` for each. If that cannot connect, check `secrets`."
                 .into(),
         ),
         Some("When all is right, run `quorate server review --accept`.".into()),

@@ -58,6 +58,10 @@ pub(super) async fn submit_and_follow(
         eprint_line(&with_invoked_name(&format!(
             "queued on the server: see `quorate watch {ids}`"
         )));
+        for task in histories.iter().map(|it| &it.task).filter(|task| task.approval.is_some()) {
+            let why = task.reason.as_ref().map_or("see `quorate queue`", |it| it.text.as_str());
+            eprint_line(&format!("task {} needs an approval: {why}", task.id()));
+        }
         return Ok((0, Vec::new()));
     }
     let show = DisplayArgs { detach: false, ..show };

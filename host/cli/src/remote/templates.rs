@@ -91,7 +91,11 @@ fn save(
         (max_nodes.unwrap_or(old.max_nodes), max_clusters.unwrap_or(old.max_clusters));
     let spec = TemplateSpec { settings, arguments, labels, max_nodes, max_clusters };
     let saved: Received<Template> =
-        client.put(&template_path(&flags.name), &[precondition], &spec)?;
+        client.put(&template_path(&flags.name), &[precondition], &spec).map_err(|failure| {
+            let exists = failure.code.as_deref() == Some("already-exists");
+            let hint = format!("to change it, run `quorate cluster template set {}`", flags.name);
+            EngineError::from(failure).hints(exists.then_some(hint))
+        })?;
     print_line(&format!("saved template {} on {}", saved.name, client.url()));
     Ok(())
 }

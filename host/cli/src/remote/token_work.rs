@@ -61,6 +61,12 @@ pub(super) fn revoke(
             print_as(format, &done, json!({ "schedules": null, "tasks": null }));
             eprint_line(&format!("warning: {TOO_OLD}; {BY_HAND}"));
         }
+        // The hints leave out the name, because it may be a token's secret.
+        Err(failure) if failure.code.as_deref() == Some("unknown-token") => {
+            return Err(EngineError::from(failure)
+                .hint("to pause the work of a revoked token, run `quorate token pause NAME`")
+                .hint("to end a person's logins, run `quorate logout --person NAME`"));
+        }
         Err(failure) => return Err(failure.into()),
     }
     Ok(())
@@ -81,6 +87,12 @@ pub(super) fn pause(
         Some("unknown-path") => EngineError::unreadable(TOO_OLD).hint(BY_HAND),
         _ => failure.into(),
     })?;
+    // The server cannot tell a misspelled name from that of a revoked token.
+    if !is_dry_run && work.schedules.is_empty() && work.tasks.is_empty() {
+        eprint_line(
+            "warning: nothing was paused; compare the name with the column BY of `quorate audit`",
+        );
+    }
     print_as(format, &work_text(name, &work, !is_dry_run), work.json);
     Ok(())
 }

@@ -86,6 +86,11 @@ fn shared_options(args: &ServeArgs) -> Result<Option<SharedOptions>, EngineError
 }
 
 fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
+    // The error for a missing file would put the URL, which may be a secret, into the log.
+    if args.webhook_url_file.iter().any(|path| path.to_string_lossy().contains("://")) {
+        return Err(EngineError::usage("--webhook-url-file takes a file, not a URL")
+            .hint("write the URL into a file, and give its path"));
+    }
     let webhook = |url| Some(WebhookFiles { url, secret: args.webhook_secret_file.clone()? });
     Ok(ServerOptions {
         shared: shared_options(&args)?,

@@ -35,7 +35,8 @@ impl Access {
         } else {
             return Ok(());
         };
-        Err(Refusal::forbidden("role-needed", message, "ask an admin for another token"))
+        let hint = "ask an admin for another token, or for another group in single sign-on";
+        Err(Refusal::forbidden("role-needed", message, hint))
     }
 }
 

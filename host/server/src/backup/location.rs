@@ -37,7 +37,10 @@ pub struct BackupLocation {
 
 fn directory_error(directory: &Path, error: &io::Error) -> EngineError {
     file_error(directory, error).hint(match error.kind() {
-        io::ErrorKind::NotFound | io::ErrorKind::NotADirectory => {
+        io::ErrorKind::NotADirectory => {
+            "a backup's name must end in .tar.zst, or in .tar.zst.bin if it is encrypted"
+        }
+        io::ErrorKind::NotFound => {
             "create or mount the directory; the name of a file must end in .tar.zst"
         }
         io::ErrorKind::ReadOnlyFilesystem => {

@@ -272,7 +272,8 @@ impl Restore {
         let file = self.fetch(source, &path)?;
         let fault =
             |error: io::Error| EngineError::unreadable(format!("cannot restore {file}: {error}"));
-        let digest = archive::verify(&path).map_err(fault)?;
+        let digest = archive::verify(&path)
+            .map_err(|error| fault(error).hint("copy it again, or name an older backup's file"))?;
         let shared = self.site.database.as_ref().map(|pool| pool.block_on(pool.connect()));
         let mut shared = shared.transpose().map_err(database_error)?;
         let id = shared.as_mut().map(postgres_schema::open).transpose()?;

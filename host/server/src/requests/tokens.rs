@@ -103,7 +103,12 @@ pub(crate) fn authenticate(
     match found {
         Some(token) if token.is_valid(now) => Ok(token.to_caller()),
         Some(token) => refuse("expired-token", &format!("token {} has expired", token.name), hint),
-        None => refuse("wrong-token", "the server does not know this token", hint),
+        None => refuse(
+            "wrong-token",
+            "the server does not know this token",
+            "it may be revoked, or replaced by a restore of the server; \
+             ask an admin to run `quorate token create`",
+        ),
     }
 }
 

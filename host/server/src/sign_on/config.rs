@@ -85,6 +85,9 @@ fn check_url(key: &str, url: &Url) -> Result<(), String> {
 }
 
 fn check_group(group: &Group) -> Result<(), String> {
+    if group.name.trim().is_empty() {
+        return Err("its name is empty".into());
+    }
     if group.allow_stress && group.role == Role::Viewer {
         return Err("allow-stress needs the role operator".into());
     }
@@ -138,6 +141,7 @@ pub(super) mod tests {
             (format!("expires-in = '30d'\n{VALID}"), "from 1m to 7d"),
             (VALID.replace("https://id", "http://id"), "issuer: expected an https"),
             (VALID.replace("example/", "example/q"), "without a path"),
+            (VALID.replace("dba", ""), "its name is empty"),
             (String::new(), "missing field `issuer`"),
         ] {
             let error = Config::parse(&text).unwrap_err();

@@ -46,13 +46,19 @@ impl AuditFilter {
             let parsed = field(name).map(|text| parse_audit_time(&text, now)).transpose();
             parsed.map_err(|why| Refusal::invalid(name, why))
         };
+        let (since, until) = (time("since")?, time("until")?);
+        if since.zip(until).is_some_and(|(since, until)| since > until) {
+            return Err(Refusal::invalid("since", "it is later than `until`"));
+        }
+        // An address is a person's name, which is stored in lower case.
+        let is_address = |name: &str| name.contains('@') && !name.contains('/');
         Ok(Self {
-            by: field("by"),
+            by: field("by").map(|by| if is_address(&by) { by.to_ascii_lowercase() } else { by }),
             cluster: field("cluster"),
             kind: field("kind"),
             text: field("text").map(|text| text.to_lowercase()),
-            since: time("since")?,
-            until: time("until")?,
+            since,
+            until,
         })
     }
 
@@ -144,5 +150,28 @@ impl Reader {
             Ok(found)
         })
         .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(fields: &[(&str, &str)]) -> Option<AuditFilter> {
+        let field = |name: &str| fields.iter().find(|own| own.0 == name).map(|own| own.1.into());
+        AuditFilter::read(field, 1 << 40).ok()
+    }
+
+    #[test]
+    fn only_addresses_ignore_case() {
+        for (given, used) in [("Ann@X", "ann@x"), ("CI", "CI"), ("ann@x/CI", "ann@x/CI")] {
+            assert_eq!(read(&[("by", given)]).unwrap().by.unwrap(), used);
+        }
+    }
+
+    #[test]
+    fn refuses_swapped_times() {
+        assert!(read(&[("since", "7d"), ("until", "1d")]).is_some());
+        assert!(read(&[("since", "1d"), ("until", "7d")]).is_none());
     }
 }
