@@ -6,6 +6,8 @@ import filecmp
 import os
 from pathlib import Path
 
+import pytest
+
 from tests.server.ground import upload
 from tests.server.mock_clusters import MockClusters
 from tests.support.waits import wait_for
@@ -129,19 +131,24 @@ def test_server_is_upgraded_wiped_and_restored(old: Release, new: Release, mock:
         assert "Failed with result" not in machine.log()
 
 
-def test_server_goes_back_to_the_old_release(old: Release, new: Release, mock: MockClusters, directory: Path) -> None:
+@pytest.mark.parametrize("was_queued", [False, True])
+def test_server_goes_back_to_the_old_release(
+    old: Release, new: Release, mock: MockClusters, directory: Path, was_queued: bool
+) -> None:
     cluster = mock.clusters[0]
+    line = f"{run_line(cluster, 'meanwhile')} --detach"
     with ServerMachine(directory) as machine:
         machine.set_up()
         quorate = CommandLine(old, directory, machine.login)
         start(machine, old, mock)
         quorate(f"suspend -c {cluster.name} --for 1h --reason upgrade")
-        queued = quorate(f"{run_line(cluster, 'queued')} --detach").split()[0]
+        queued = was_queued and quorate(line)
         machine.install(new)
         machine.type("systemctl restart quorate")
         machine.wait_until_serving()
         quorate(f"suspend -c {cluster.name} --end")
-        machine.admin.wait_for_task(queued)
+        task = (queued or quorate(line)).split()[0]
+        machine.admin.wait_for_task(task)
         lost = machine.admin.create_token("lost", "viewer")
 
         machine.type("systemctl stop quorate")
@@ -153,8 +160,12 @@ def test_server_goes_back_to_the_old_release(old: Release, new: Release, mock: M
         machine.wait_until_serving()
         lost.request("GET", "tasks").expect(401)
         quorate(f"suspend -c {cluster.name} --end")
-        wait_for("the task that has run meanwhile to end", lambda: machine.admin.get(f"tasks/{queued}")["ended"])
-        quorate(run_line(cluster, "back"), "all 3 nodes done")
-        assert ran(cluster) == [["queued", "back"]] * 3
-        quorate("jobs", queued)
+        if was_queued:
+            # The old server cannot read that task's job, and must not run it again.
+            wait_for("the refusal", lambda: f"task {task} cannot continue yet: the journal has format" in machine.log())
+            assert ran(cluster) == [["meanwhile"]] * 3
+        else:
+            quorate(run_line(cluster, "back"), "all 3 nodes done")
+            assert ran(cluster) == [["meanwhile", "back"]] * 3
+            assert task not in quorate("jobs", "done")
         quorate("audit verify")
