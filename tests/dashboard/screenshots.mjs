@@ -27,6 +27,6 @@ const { restart, token } = await fillShowcase();
 await capture("job", `/jobs/${restart}`, { colorScheme: "dark", height: 2000, last: "#timeline", token });
 await capture("fleet", "/", { height: 1000, last: "#clusters" });
 await capture("cluster", "/clusters/payments", { height: 820, token });
-await capture("plan", "/run?cluster=catalog&command=restart", { height: 820, prepare: showPlan, token });
+await capture("plan", "/run?cluster=catalog&command=restart", { height: 900, prepare: showPlan, token });
 await capture("schedules", "/schedules", { height: 920 });
 await browser.close();
