@@ -102,12 +102,13 @@ async fn delete_shop(server: &ServerEnv, flags: &str) {
     server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), &approve).await.code(0);
 }
 
-/// One node has joined, and the other machine is unused.
+/// Two nodes have joined, since `--stop-after` does not count the first. One machine is unused.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn running_node_of_half_created_cluster_is_deleted_by_a_job() {
-    let (server, provider) = server_with_template(2).await;
-    server.run("create --name shop --new-machines 2 --stop-after 1").await.code(4);
+    let (server, provider) = server_with_template(3).await;
+    server.run("create --name shop --new-machines 3 --stop-after 1").await.code(4);
+    assert_eq!(server.env.sim.ring().len(), 2);
     server.run("cancel last").await.code(0);
     // While the old provider fails, the job's journal names the machines that a new one must find.
     let secrets = server.home.path().join(".quorate/secrets");
@@ -118,8 +119,9 @@ async fn running_node_of_half_created_cluster_is_deleted_by_a_job() {
     moved.code(2).assert_stderr("no longer find these machines");
     fs::copy(provider.path(), secrets.join("cloud")).unwrap();
     delete_shop(&server, "").await;
-    server.run("watch last").await.code(4);
-    assert_eq!(provider.nodes(), [0, 1]);
+    let watched = server.run("watch last").await.code(0);
+    watched.assert_stdout("stopped before stage 5 of 5, delete-machines");
+    assert_eq!(provider.nodes(), [0, 1, 2]);
     server.run("continue last --yes-through delete-machines").await.code(0);
     assert!(provider.nodes().is_empty());
     server.run("cluster list").await.code(0).assert_stdout("has no clusters");
