@@ -58,6 +58,18 @@ def test_archives_verify_with_and_without_the_server(ground: Ground) -> None:
     assert broken.returncode == 1 and f"failed in {first}" in broken.stderr, broken
 
 
+def test_pause_tells_a_typo_from_a_token_without_work(ground: Ground) -> None:
+    with ground.server() as server:
+        login = {"QUORATE_SERVER": server.url, "QUORATE_TOKEN_FILE": str(server.home / "server/admin-token")}
+        server.admin.request("POST", "tokens", {"name": "gone", "role": "viewer", "person": "ann@x"}).expect(201)
+        server.admin.request("DELETE", "tokens/gone").expect(204)
+        for name in ("admin", "gone", "Ann@x"):
+            done = server.run("token", "pause", name, **login)
+            assert done.returncode == 0 and "has no schedule" in done.stdout, done
+        typo = server.run("token", "pause", "ann", **login)
+        assert typo.returncode == 3 and "nothing was paused" in typo.stderr, typo
+
+
 def test_late_standbys_take_an_archive_for_no_rollback(ground: Ground) -> None:
     postgres, name = ground.postgres, ground.database
     leader, frozen, stopped = (
