@@ -6,6 +6,7 @@ import secrets
 
 from tests.server.ground import Ground, add_idle_cluster, upload
 from tests.server.test_databases import expect_refusal
+from tests.support.waits import wait_for
 
 
 def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -> None:
@@ -42,6 +43,8 @@ def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -
     assert postgres.sql("SELECT encode(bytes, 'hex') FROM file_piece", "restored") == [bytes(range(256)).hex()]
     with new:
         login = {"QUORATE_SERVER": new.url, "QUORATE_TOKEN_FILE": str(new.home / "server/admin-token")}
-        assert "The server is suspended" in new.run("server", "review", **login).stdout
+        wait_for("the alarm", lambda: any(alarm["kind"] == "shortage" for alarm in new.admin.get("alarms")["items"]))
+        review = new.run("server", "review", **login)
+        assert "The server is suspended" in review.stdout and "cluster idle: " in review.stderr, review
         assert "works again" in new.run("server", "review", "--accept", **login).stdout
         assert new.run("audit", "verify", **login).returncode == 0

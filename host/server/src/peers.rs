@@ -20,9 +20,12 @@ use std::{sync::Arc, time::Duration};
 /// The interval at which the journal is checked for other servers' records.
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Starts the loops, unless the server runs on SQLite.
+/// Starts the loops. A server on SQLite only checks its secrets after a restore.
 pub(crate) fn spawn(state: &Arc<State>, loops: &mut Supervisor) {
-    let Some(membership) = &state.membership else { return };
+    let Some(membership) = &state.membership else {
+        loops.spawn("check of secrets", state, shortages::run_after_restore);
+        return;
+    };
     // Busy jobs must not delay a heartbeat.
     loops.spawn_on(membership.options.database.runtime(), "heartbeat", state, heartbeat::run);
     loops.spawn("election", state, election::run);

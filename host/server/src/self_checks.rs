@@ -54,7 +54,9 @@ async fn watch(state: Arc<State>, pulses: Pulses) {
             state.set_alarms(AlarmKind::Loop, pulses.faults(Instant::now()));
         }
         state.set_alarm(AlarmKind::JobStorage, stalled_jobs(&state));
-        state.set_alarm(AlarmKind::Shortage, shortage(&state));
+        if state.membership.is_some() {
+            state.set_alarm(AlarmKind::Shortage, shortage(&state));
+        }
         sleep(TICK).await;
     }
 }

@@ -3,9 +3,9 @@ use super::{
     api_client::ApiClient,
     listing::{cell, print_as, time_cell, titled_table},
 };
-use crate::args::FormatArg;
+use crate::{args::FormatArg, ui::stdout_stderr::eprint_line};
 use quorate_engine::EngineError;
-use quorate_rest::RestoreReview;
+use quorate_rest::{Alarm, RestoreReview};
 
 pub(super) fn run(accepts: bool, format: FormatArg, client: &ApiClient) -> Result<(), EngineError> {
     let mut review = match client.get::<RestoreReview>("/review") {
@@ -15,6 +15,7 @@ pub(super) fn run(accepts: bool, format: FormatArg, client: &ApiClient) -> Resul
         }
         answer => answer?,
     };
+    let alarms = client.list::<Alarm>("/alarms")?;
     let text = match (review.suspended, accepts) {
         (false, _) => "no restore waits for a review".into(),
         (true, false) => review_text(&review),
@@ -32,6 +33,9 @@ pub(super) fn run(accepts: bool, format: FormatArg, client: &ApiClient) -> Resul
         }
     };
     print_as(format, &text, review.json);
+    for alarm in alarms.iter().filter(|alarm| alarm.kind == "shortage") {
+        eprint_line(&format!("warning: {}: {}", cell(&alarm.server), cell(&alarm.text)));
+    }
     Ok(())
 }
 

@@ -1,13 +1,16 @@
 //! Finds the secrets and plugins that this server lacks for the pools that it may lead. A standby
-//! would otherwise show that only when it takes over.
+//! would otherwise show that only when it takes over, and a restored server when a task fails.
 use super::membership::Membership;
-use crate::{files::passwords, live::lock, state::State};
+use crate::{alarms::AlarmKind, files::passwords, live::lock, state::State};
 use quorate_fleet::{Cluster, Template, pool_of, resolve_paths};
 use std::{collections::BTreeSet, fs, sync::Arc, time::Duration};
 
 /// The time between two checks. After a change of a cluster or a schedule, one follows sooner.
 const INTERVAL: Duration = Duration::from_secs(30);
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time between two checks while an admin puts the files of a restored server back.
+const RESTORE_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The number of problems that a heartbeat carries.
 const MAX_PROBLEMS: usize = 20;
@@ -83,6 +86,30 @@ pub(super) async fn check(state: &Arc<State>, own: &Membership) {
     let earlier = std::mem::replace(&mut *lock(&own.problems), problems.clone());
     for problem in problems.iter().filter(|it| !earlier.contains(it)) {
         state.log(&format!("warning: this server is not ready to lead: {problem}"));
+    }
+}
+
+fn all_pools(state: &State) -> BTreeSet<String> {
+    let fleet = state.fleet();
+    let mut pools = BTreeSet::from_iter(fleet.clusters.values().map(Cluster::pool));
+    pools.extend(fleet.templates.values().map(|own| pool_of(&own.spec.cluster_spec())));
+    pools
+}
+
+/// Raises the alarm of a restored server on SQLite. Ends when that is reviewed and lacks nothing.
+pub(super) async fn run_after_restore(state: Arc<State>) {
+    let mut is_short = false;
+    loop {
+        let is_reviewed = state.fleet().unreviewed_restore().is_none();
+        if is_reviewed && !is_short {
+            return;
+        }
+        let pools = all_pools(&state);
+        let problems = find(&state, &pools).await;
+        is_short = !problems.is_empty();
+        let text = format!("tasks would fail on this server: {}", problems.join("; "));
+        state.set_alarm(AlarmKind::Shortage, is_short.then_some(text));
+        tokio::time::sleep(if is_reviewed { INTERVAL } else { RESTORE_INTERVAL }).await;
     }
 }
 

@@ -110,7 +110,13 @@ fn restore_refuses_and_can_be_repeated() {
     assert!(refusal(&server).contains("already has"));
     assert!(server.path("home/commands/own").exists());
     assert_eq!(fs::read_dir(server.path("home/secrets")).unwrap().count(), 0);
-    assert_eq!(server.restart().audited("server-restored").len(), 1);
+    let admin = server.restart();
+    assert_eq!(admin.audited("server-restored").len(), 1);
+
+    wait_for("the alarm", || has_alarm(&admin, "shortage"));
+    admin.call("GET alarms").contains("cluster idle: ").contains("has no SSH key");
+    server.write_secret("config", "");
+    wait_for("the alarm's end", || !has_alarm(&admin, "shortage"));
 }
 
 #[test]
