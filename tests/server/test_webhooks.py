@@ -11,6 +11,13 @@ from tests.server.mocks import Receiver, webhook_options
 from tests.support.waits import wait_for
 
 
+def test_url_in_place_of_its_file_is_not_repeated(ground: Ground) -> None:
+    options = ["--webhook-url-file", "https://hooks.invalid/s3cret", "--webhook-secret-file", "key"]
+    done = ground.server_in(ground.directory).run("serve", "--listen", "127.0.0.1:0", *options)
+    assert done.returncode == 2 and "takes a file, not a URL" in done.stderr, done
+    assert "s3cret" not in done.stdout + done.stderr
+
+
 def test_delivery_survives_failures_and_restart(ground: Ground) -> None:
     key, began = bytes(range(32)), int(time.time())
     with Receiver(status=500) as receiver:

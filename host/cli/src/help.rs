@@ -34,8 +34,9 @@ const SERVER_VERBS: [&str; 12] = [
 ];
 
 /// The end of the help of each verb that needs a server.
-const SERVER_NOTE: &str = "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n\
-                           Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token, or log in.\n";
+const SERVER_NOTE: &str =
+    "\nThis command needs a server: add --server URL, or set QUORATE_SERVER.\n";
+const TOKEN_NOTE: &str = "Set QUORATE_TOKEN_FILE or QUORATE_TOKEN to your token, or log in.\n";
 
 /// The shared flags that a command's help shows, in this order.
 const COMMON_FLAGS: [&str; 13] = [
@@ -240,6 +241,9 @@ pub(crate) fn command_page(
         |verb: &String| verb != "serve" && verb != "shell" && is_server_verb(verb, command);
     if path.get(1).is_some_and(needs_server) && !path.get(2).is_some_and(is_local) {
         page.push_str(SERVER_NOTE);
+        if !["login", "logout"].contains(&verb.as_str()) {
+            page.push_str(TOKEN_NOTE);
+        }
     }
     if manifest.is_none() {
         page.push_str(notes::note_of(&verb));

@@ -215,6 +215,11 @@ impl Server {
         });
     }
 
+    /// Returns `true` if the server offers single sign-on.
+    pub fn has_sign_on(&self) -> bool {
+        self.state.options.sign_on.is_some()
+    }
+
     /// Reads the files of single sign-on again, if there are any, and logs the result.
     pub fn reload_sign_on(&self) {
         let Some(sign_on) = &self.state.options.sign_on else { return };

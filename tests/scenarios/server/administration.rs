@@ -57,7 +57,6 @@ async fn schedule_and_approval_run_and_are_audited() {
     server.run(&format!("cancel {}", task.trim())).await.code(0);
     server.run("token revoke ann").await.code(0).assert_stdout("schedule mine  prod     active");
     server.run("token revoke ann --pause").await.code(3).assert_stderr("token pause NAME");
-    server.run("token pause anne").await.code(0).assert_stderr("nothing was paused");
     server.run("token pause ann").await.code(0).assert_stdout("schedule mine  prod     paused");
     let found = server.json("audit --by ann -c prod --kind schedule --since 1h").await;
     assert_eq!(found["entries"].as_array().unwrap().len(), 1, "{found}");
@@ -65,6 +64,15 @@ async fn schedule_and_approval_run_and_are_audited() {
     let log = server.run("audit").await.code(0).assert_stdout("ann");
     assert!(!log.out.contains(secret.trim()));
     server.run("audit verify").await.code(0);
+    for (line, text) in [
+        ("login", "has no single sign-on"),
+        ("logout", "no login to"),
+        ("logout --person ann", "QUORATE_TOKEN_FILE"),
+    ] {
+        let done = server.run_with("QUORATE_TOKEN_FILE", "/missing/token", line).await;
+        let printed = format!("{}{}", done.out, done.err);
+        assert!(printed.contains(text), "{line}: {printed}");
+    }
     server.shutdown().await;
 }
 

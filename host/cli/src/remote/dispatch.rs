@@ -37,8 +37,11 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
     };
     logging::init(&matches)?;
     let first = first_word(&words);
-    // A login needs no token, so a missing token file must not prevent it.
-    let is_login = first == "login" && !commands.manifests.iter().any(|own| own.name == first);
+    // One's own login and logout need no other token, so a missing file must not prevent them.
+    let logout = matches.subcommand().filter(|(name, _)| *name == "logout");
+    let is_own_logout = logout.is_some_and(|(_, own)| own.ids().all(|id| id.as_str() != "person"));
+    let is_login = (first == "login" || is_own_logout)
+        && !commands.manifests.iter().any(|own| own.name == first);
     let client =
         &if is_login { ApiClient::new(url, None)? } else { ApiClient::from_environment(url)? };
     let inner = matches.subcommand().and_then(|(_, inner)| inner.subcommand_name());

@@ -134,6 +134,7 @@ impl<'a> Call<'a> {
             | ["check-in", "token", "list"]
             | ["cluster", "template", "list" | "show"]
             | ["machines" | "server", "list"]
+            | ["server", "alarms"]
             | ["repairs", "status"]
             | ["node", "show" | "log"]
             | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
@@ -228,6 +229,7 @@ mod tests {
             "node show",
             "node log a",
             "machines list",
+            "server alarms",
             "cluster show a",
         ] {
             assert_eq!(effect(&commands, line), Effect::Read, "{line}");

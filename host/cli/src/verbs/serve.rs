@@ -139,7 +139,8 @@ fn print_access(server: &Server) {
     }
     let secrets = server.secrets_directory().display();
     print_line(&format!("SSH keys, known_hosts and passwords are read from {secrets}"));
-    print_line(&format!("the dashboard is at {url}/ (log in with a token)"));
+    let ways = if server.has_sign_on() { "single sign-on or a token" } else { "a token" };
+    print_line(&format!("the dashboard is at {url}/ (log in with {ways})"));
     print_line("to use the server:");
     print_line(&format!("  export QUORATE_SERVER={}", shell_quote(&url)));
     print_line(&match token_file.exists() || server.role().is_none() {
