@@ -72,8 +72,8 @@ class ServerMachine(Container):
         return self.shell(f"cd /root\n{lines}")
 
     def install(self, release: Release) -> None:
-        release.write_package(self.path("/root/quorate.deb"))
-        self.type("dpkg --install quorate.deb")
+        release.write_package(self.path("/srv/quorate.deb"))
+        self.type("dpkg --install /srv/quorate.deb")
 
     def add_options(self, options: str) -> None:
         file = self.path("/etc/default/quorate")
