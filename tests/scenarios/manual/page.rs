@@ -2,7 +2,8 @@
 use std::{fs, ops::Range, path::PathBuf};
 
 /// The languages of code blocks that hold no commands.
-const NOT_COMMANDS: [&str; 7] = ["json", "python", "text", "rust", "sql", "sudoers", "toml"];
+const NOT_COMMANDS: [&str; 8] =
+    ["json", "python", "text", "rust", "sql", "sudoers", "toml", "nginx"];
 
 /// One command of a code block, with its continuation lines and its comment.
 #[derive(Debug, PartialEq, Eq)]
