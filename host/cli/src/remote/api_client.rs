@@ -50,6 +50,13 @@ pub(crate) struct ApiError {
     pub(crate) error: Box<EngineError>,
 }
 
+impl ApiError {
+    /// Returns `true` if the server does not have the route, because a later release added it.
+    pub(crate) fn is_server_too_old(&self) -> bool {
+        self.code.as_deref() == Some("unknown-path")
+    }
+}
+
 impl From<ApiError> for EngineError {
     fn from(failure: ApiError) -> Self {
         *failure.error

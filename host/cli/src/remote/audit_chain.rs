@@ -13,7 +13,7 @@ pub(super) const PAGE_SIZE: u64 = 1_000;
 pub(super) fn archive_head(client: &ApiClient) -> Result<Option<ChainHead>, EngineError> {
     match client.get::<ArchiveHead>("/audit/archive") {
         Ok(head) => Ok(Some(ChainHead { seq: head.seq, hash: head.hash.clone() })),
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => Ok(None),
+        Err(failure) if failure.is_server_too_old() => Ok(None),
         Err(failure) => Err(failure.into()),
     }
 }

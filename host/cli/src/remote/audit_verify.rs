@@ -25,7 +25,7 @@ const BROKEN_CHAIN: u8 = 1;
 fn state_differences(client: &ApiClient) -> Result<Option<Vec<String>>, EngineError> {
     match client.get::<StateCheck>("/audit/state") {
         Ok(check) => Ok(Some(check.differences.iter().map(cell).collect())),
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => Ok(None),
+        Err(failure) if failure.is_server_too_old() => Ok(None),
         Err(failure) => Err(failure.into()),
     }
 }

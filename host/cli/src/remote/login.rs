@@ -19,12 +19,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(15 * 60);
 
 fn explain_old_server(failure: ApiError) -> EngineError {
-    match failure.code.as_deref() {
-        Some("unknown-path") => {
-            EngineError::unreadable("this server is too old for single sign-on and for people")
-                .hint("upgrade the server; until then, use a token without a person")
-        }
-        _ => failure.into(),
+    match failure.is_server_too_old() {
+        true => EngineError::unreadable("this server is too old for single sign-on and for people")
+            .hint("upgrade the server; until then, use a token without a person"),
+        false => failure.into(),
     }
 }
 

@@ -9,7 +9,7 @@ use quorate_rest::{Alarm, RestoreReview};
 
 pub(super) fn run(accepts: bool, format: FormatArg, client: &ApiClient) -> Result<(), EngineError> {
     let mut review = match client.get::<RestoreReview>("/review") {
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => {
+        Err(failure) if failure.is_server_too_old() => {
             return Err(EngineError::usage("this server is too old for `server review`")
                 .hint("check that the URL is that of the restored server"));
         }

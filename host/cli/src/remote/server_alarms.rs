@@ -11,7 +11,7 @@ use serde_json::json;
 
 pub(super) fn run(format: FormatArg, client: &ApiClient) -> Result<(), EngineError> {
     let alarms = match client.list::<Alarm>("/alarms") {
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => {
+        Err(failure) if failure.is_server_too_old() => {
             return Err(EngineError::unreadable("the server is too old to list its alarms")
                 .hint("upgrade the server, or read its log"));
         }

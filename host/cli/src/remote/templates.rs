@@ -26,7 +26,7 @@ pub(super) fn template_path(name: &str) -> String {
 /// Refuses a server that cannot create or delete clusters.
 pub(super) fn check_server(client: &ApiClient) -> Result<(), EngineError> {
     match client.get::<Page>("/templates?limit=1") {
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => {
+        Err(failure) if failure.is_server_too_old() => {
             Err(EngineError::usage("the server is too old to create or delete clusters")
                 .hint("upgrade it, or add --server none to work on this machine"))
         }

@@ -55,7 +55,7 @@ pub(super) fn revoke(
         Ok(work) => {
             print_as(format, &format!("{done}\n{}", work_text(name, &work, pauses)), work.json)
         }
-        Err(failure) if failure.code.as_deref() == Some("unknown-path") => {
+        Err(failure) if failure.is_server_too_old() => {
             client.call("DELETE", &path, &[], None)?;
             if pauses {
                 return Err(EngineError::unreadable(format!("{done}, but {TOO_OLD}")).hint(BY_HAND));
@@ -117,9 +117,9 @@ pub(super) fn pause(
         true => client.get::<TokenWork>(&format!("{path}/work")),
         false => client.post(&format!("{path}/pause"), &Object {}),
     };
-    let work = answer.map_err(|failure| match failure.code.as_deref() {
-        Some("unknown-path") => EngineError::unreadable(TOO_OLD).hint(BY_HAND),
-        _ => failure.into(),
+    let work = answer.map_err(|failure| match failure.is_server_too_old() {
+        true => EngineError::unreadable(TOO_OLD).hint(BY_HAND),
+        false => failure.into(),
     })?;
     if work.schedules.is_empty() && work.tasks.is_empty() && !is_known(client, name)? {
         let text = "nothing was paused: the server knows no token or person of this name";
