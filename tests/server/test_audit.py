@@ -67,7 +67,7 @@ def test_pause_tells_a_typo_from_a_token_without_work(ground: Ground) -> None:
             done = server.run("token", "pause", name, **login)
             assert done.returncode == 0 and "has no schedule" in done.stdout, done
         typo = server.run("token", "pause", "ann", **login)
-        assert typo.returncode == 3 and "nothing was paused" in typo.stderr, typo
+        assert typo.returncode == 3 and "no token or person" in typo.stderr, typo
 
 
 def test_late_standbys_take_an_archive_for_no_rollback(ground: Ground) -> None:

@@ -5,11 +5,9 @@ use super::{
 };
 use crate::{args::FormatArg, ui::stdout_stderr::eprint_line};
 use quorate_engine::EngineError;
-use quorate_fleet::{Record, is_author};
-use quorate_rest::{AuditEntry, Object, Person, Token, TokenWork};
+use quorate_rest::{Object, TokenWork};
 use quorate_spec::shell_quote;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 const TOO_OLD: &str = "the server is too old to list or pause a token's schedules and tasks";
 const BY_HAND: &str = "look for them with `quorate schedule list` and `quorate queue`";
@@ -74,38 +72,6 @@ pub(super) fn revoke(
     Ok(())
 }
 
-/// Returns the author's name of the token that an entry creates or revokes.
-fn token_of(entry: &AuditEntry) -> Option<String> {
-    let body: Value = serde_json::from_str(&entry.body).ok()?;
-    let record = Record::deserialize(&body["record"]).ok()?;
-    if let Record::TokenCreated(token) = &record {
-        return Some(token.to_caller().name);
-    }
-    let Record::TokenRevoked { token } = record else { return None };
-    Some(token)
-}
-
-/// Returns `true` for the name of a person or a token. Only the audit log has revoked tokens.
-fn is_known(client: &ApiClient, name: &str) -> Result<bool, EngineError> {
-    // As on the server, only an address ignores case.
-    let is_address = name.contains('@') && !name.contains('/');
-    let name = if is_address { name.to_ascii_lowercase() } else { name.to_owned() };
-    let (tokens, people) = (client.list::<Token>("/tokens")?, client.list::<Person>("/people")?);
-    let authors = tokens.iter().map(|token| match &token.person {
-        Some(person) => format!("{person}/{}", token.name),
-        None => token.name.clone(),
-    });
-    let mut authors = authors.chain(people.iter().map(|person| person.name.clone()));
-    let mut is_found = authors.any(|author| is_author(&author, &name));
-    if !is_found {
-        client.for_each_item::<AuditEntry>("/audit?newest_first=true&kind=token-", |entry| {
-            is_found = token_of(&entry).is_some_and(|author| is_author(&author, &name));
-            !is_found
-        })?;
-    }
-    Ok(is_found)
-}
-
 pub(super) fn pause(
     client: &ApiClient,
     name: &str,
@@ -121,11 +87,6 @@ pub(super) fn pause(
         true => EngineError::unreadable(TOO_OLD).hint(BY_HAND),
         false => failure.into(),
     })?;
-    if work.schedules.is_empty() && work.tasks.is_empty() && !is_known(client, name)? {
-        let text = "nothing was paused: the server knows no token or person of this name";
-        return Err(EngineError::unreadable(text)
-            .hint("compare it with `quorate token list`, and the column BY of `quorate audit`"));
-    }
     print_as(format, &work_text(name, &work, !is_dry_run), work.json);
     Ok(())
 }

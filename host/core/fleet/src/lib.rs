@@ -98,4 +98,4 @@ pub use task::{
 pub use task_control::Submission;
 pub use timing::{Timing, parse_period};
 pub use token::{Group, Owner, Role, Token, check_name, person_of};
-pub use token_work::{TokenWork, is_author};
+pub use token_work::{TokenWork, is_author, normalize_author};

@@ -7,14 +7,28 @@ use crate::{
     task::{Halt, Phase, Task},
     token::Token,
 };
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns an author's name as it is stored. An address is a person's name, and is in lower case.
+pub fn normalize_author(name: &str) -> String {
+    match name.contains('@') && !name.contains('/') {
+        true => name.to_ascii_lowercase(),
+        false => name.to_owned(),
+    }
+}
+
+/// Returns the names that select an author. A name may occur twice.
+fn names_of(by: &str) -> impl Iterator<Item = &str> {
+    by.split('/').chain([by])
+}
 
 /// Returns `true` if `name` is this author, or the person or the token of `PERSON/TOKEN`.
 pub fn is_author(by: &str, name: &str) -> bool {
-    by == name || by.split('/').any(|part| part == name)
+    names_of(by).any(|own| own == name)
 }
 
 /// The work that the server does in somebody's name.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct TokenWork<'a> {
     /// The schedules that were last saved in that name.
     pub schedules: Vec<&'a Schedule>,
@@ -44,20 +58,33 @@ impl Token {
 impl Fleet {
     /// Returns the work of a token or a person. The token need not exist any more.
     pub fn work_of(&self, name: &str) -> TokenWork<'_> {
-        // Only a person's name can be an address, and it is stored in lower case.
-        let name = &if name.contains('@') && !name.contains('/') {
-            name.to_ascii_lowercase()
-        } else {
-            name.to_owned()
-        };
-        let all = self.schedules.values();
-        let schedules = Vec::from_iter(all.filter(|schedule| is_author(&schedule.by, name)));
-        let is_own = |task: &&Task| {
-            task.scheduled_by.iter().chain([&task.by]).any(|by| is_author(by, name))
-                || schedules.iter().any(|schedule| schedule.owns(task))
-        };
-        let tasks = self.tasks.values().filter(is_own).collect();
-        TokenWork { schedules, tasks }
+        self.work_by_author().remove(normalize_author(name).as_str()).unwrap_or_default()
+    }
+
+    /// Returns the work of all tokens and people that have some, under each name that selects it.
+    pub fn work_by_author(&self) -> BTreeMap<&str, TokenWork<'_>> {
+        let mut work = BTreeMap::<&str, TokenWork<'_>>::new();
+        for schedule in self.schedules.values() {
+            for name in BTreeSet::from_iter(names_of(&schedule.by)) {
+                work.entry(name).or_default().schedules.push(schedule);
+            }
+        }
+        for task in self.tasks.values() {
+            let schedule = task.schedule.as_ref().and_then(|name| self.schedules.get(name));
+            let saved_by = schedule.filter(|own| own.owns(task)).map(|own| &own.by);
+            let authors = task.scheduled_by.iter().chain([&task.by]).chain(saved_by);
+            for name in BTreeSet::from_iter(authors.map(String::as_str).flat_map(names_of)) {
+                work.entry(name).or_default().tasks.push(task);
+            }
+        }
+        work
+    }
+
+    /// Returns `true` if a normalized name is that of a token, a person, or the author of work.
+    pub fn knows_author(&self, name: &str) -> bool {
+        self.people.known.contains_key(name)
+            || self.tokens.values().any(|token| is_author(&token.to_caller().name, name))
+            || self.work_by_author().contains_key(name)
     }
 
     /// Returns the records that pause those schedules and stop those tasks. A stop lets the running

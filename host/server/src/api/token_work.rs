@@ -5,7 +5,8 @@ use crate::{
     json::{schedule_json, task_json},
     problem::Problem,
 };
-use quorate_fleet::{Fleet, Record, Token};
+use hyper::StatusCode;
+use quorate_fleet::{Fleet, Record, Token, normalize_author};
 use quorate_rest as rest;
 
 /// Answers with somebody's work. `pause` has the records that are about to pause it.
@@ -20,11 +21,28 @@ fn answer(fleet: &Fleet, name: &str, pause: Option<&[Record]>, now: u64) -> Repl
     Reply::json(&rest::TokenWork { schedules: schedules.collect(), tasks })
 }
 
+/// Refuses a name that no token or person has had. Only the audit log has revoked tokens.
+async fn check_is_known(call: &Call) -> Result<(), Problem> {
+    let (state, name) = (&call.state, normalize_author(call.name()));
+    let is_in_fleet = state.fleet().knows_author(&name);
+    let archived = state.fleet().archived_until;
+    let head = state.head.borrow().seq;
+    if is_in_fleet || state.reader.has_token_entry(&name, archived + 1..head + 1).await? {
+        return Ok(());
+    }
+    // The text leaves out the name, because it may be a token's secret.
+    let text = "the server knows no token or person of this name";
+    let hint = "compare it with `quorate token list`, and the column BY of `quorate audit`";
+    Err(Problem::new(StatusCode::NOT_FOUND, "unknown-token", text, hint))
+}
+
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
+    check_is_known(&call).await?;
     Ok(answer(&call.state.fleet(), call.name(), None, call.state.now()))
 }
 
 pub(super) async fn pause(call: Call) -> Result<Reply, Problem> {
+    check_is_known(&call).await?;
     let name = call.name().to_owned();
     call.commit(move |fleet, caller, now| {
         let records = fleet.pause_work_of(caller, &name)?;

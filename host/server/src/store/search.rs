@@ -1,7 +1,7 @@
 //! Searches the audit log. One call does a bounded amount of work, and says where to continue.
 use super::{Entry, Reader};
 use crate::{json::Event, problem::Problem};
-use quorate_fleet::{Record, Refusal, is_author, parse_period};
+use quorate_fleet::{Record, Refusal, is_author, normalize_author, parse_period};
 use quorate_sql::{Statement, Value, sql};
 use quorate_views::parse_date_time;
 use std::ops::Range;
@@ -50,10 +50,8 @@ impl AuditFilter {
         if since.zip(until).is_some_and(|(since, until)| since > until) {
             return Err(Refusal::invalid("since", "it is later than `until`"));
         }
-        // An address is a person's name, which is stored in lower case.
-        let is_address = |name: &str| name.contains('@') && !name.contains('/');
         Ok(Self {
-            by: field("by").map(|by| if is_address(&by) { by.to_ascii_lowercase() } else { by }),
+            by: field("by").as_deref().map(normalize_author),
             cluster: field("cluster"),
             kind: field("kind"),
             text: field("text").map(|text| text.to_lowercase()),
@@ -116,6 +114,30 @@ pub(crate) struct Matches {
 }
 
 impl Reader {
+    /// Returns `true` if one of these entries creates or revokes a token of this name or person.
+    /// It searches all of them, in as many steps as that takes.
+    pub(crate) async fn has_token_entry(
+        &self,
+        name: &str,
+        mut numbers: Range<u64>,
+    ) -> Result<bool, Problem> {
+        loop {
+            let filter = AuditFilter { kind: Some("token-".into()), ..AuditFilter::default() };
+            let found = self.search(filter, (numbers.clone(), true), PAGE_SIZE).await?;
+            for entry in &found.entries {
+                let record = entry.parse()?.record;
+                if matches!(&record, Record::TokenRevoked { token } if token == name)
+                    || matches!(&record, Record::TokenCreated(token)
+                        if is_author(&token.to_caller().name, name))
+                {
+                    return Ok(true);
+                }
+            }
+            let Some(cursor) = found.cursor else { return Ok(false) };
+            numbers.end = cursor;
+        }
+    }
+
     /// Returns at most `limit` matching entries among these numbers.
     pub(crate) async fn search(
         &self,

@@ -116,6 +116,8 @@ fn work_of_token_excludes_that_of_its_person() {
     let own = Token { owner, ..token("ann", Role::Operator) }.author_name();
     let counts = [own.as_str(), "ann", "Bob@X"].map(|name| fleet.work_of(name).tasks.len());
     assert_eq!(counts, [1, 2, 1]);
+    let names = Vec::from_iter(fleet.work_by_author().into_keys());
+    assert_eq!(names, ["ann", "ann/ann", "ann/ci", "bob@x", "bob@x/t", "ci", "t"]);
 }
 
 #[test]

@@ -5,14 +5,21 @@ use crate::dashboard::{
 };
 use maud::{Markup, html};
 use quorate_fleet::{Fleet, TokenWork};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most schedules, and the most jobs, that are named for one author.
 const MAX_NAMES: usize = 20;
 
+/// The work that goes on, by the name of its token or person.
+pub(super) type ActiveWork<'a> = BTreeMap<&'a str, TokenWork<'a>>;
+
+pub(super) fn active_work(fleet: &Fleet) -> ActiveWork<'_> {
+    fleet.work_by_author().into_iter().map(|(name, work)| (name, work.active())).collect()
+}
+
 /// Returns the sentences that the confirmation of a revocation ends with; none without any work.
-pub(super) fn warning(fleet: &Fleet, name: &str) -> String {
-    let TokenWork { schedules, tasks } = fleet.work_of(name).active();
+pub(super) fn warning(work: &ActiveWork<'_>, name: &str) -> String {
+    let Some(TokenWork { schedules, tasks }) = work.get(name) else { return String::new() };
     let schedules = schedules.iter().map(|schedule| format!("schedule {}", schedule.name));
     let mut all =
         Vec::from_iter(schedules.chain(tasks.iter().map(|task| format!("job {}", task.id))));
@@ -29,7 +36,7 @@ pub(super) fn warning(fleet: &Fleet, name: &str) -> String {
 fn row(
     index: usize,
     author: &str,
-    TokenWork { schedules, tasks }: TokenWork<'_>,
+    TokenWork { schedules, tasks }: &TokenWork<'_>,
 ) -> Option<Markup> {
     let target = path(&["tokens", author, "pause"]);
     let pause = Action::new(format!("pause-work-{index}"), "Pause", target).confirmed(format!(
@@ -58,14 +65,13 @@ fn row(
 }
 
 /// Renders the card. It also has the authors whose tokens are revoked.
-pub(super) fn render(fleet: &Fleet) -> Markup {
+pub(super) fn render(fleet: &Fleet, work: &ActiveWork<'_>) -> Markup {
     let of_tasks = fleet.tasks.values().map(|task| task.scheduled_by.as_ref().unwrap_or(&task.by));
     let all = fleet.schedules.values().map(|schedule| &schedule.by).chain(of_tasks);
     // A name with a colon stands for the server itself.
     let authors = BTreeSet::from_iter(all.filter(|by| !by.contains(':'))).into_iter().enumerate();
-    let rows = Vec::from_iter(
-        authors.filter_map(|(index, by)| row(index, by, fleet.work_of(by).active())),
-    );
+    let rows =
+        Vec::from_iter(authors.filter_map(|(index, by)| row(index, by, work.get(by.as_str())?)));
     let list = table(&["By", "Schedules", "Jobs", ""], html! { @for row in &rows { (row) } });
     html! {
         @if !rows.is_empty() { (card("work", "Work that outlives a token", "", list)) }

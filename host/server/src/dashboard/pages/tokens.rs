@@ -112,9 +112,10 @@ fn new_token_form(form: &Fields) -> Markup {
 fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, Problem> {
     context.check_is_admin()?;
     let (fleet, now) = (context.state.fleet(), context.state.now());
+    let work = token_work::active_work(&fleet);
     let rows = html! {
         @for token in fleet.tokens.values() {
-            (row(token, &token_work::warning(&fleet, &token.author_name()), now))
+            (row(token, &token_work::warning(&work, &token.author_name()), now))
         }
     };
     let creation = html! {
@@ -128,7 +129,7 @@ fn page(context: &PageContext, form: &Fields, message: Markup) -> Result<Page, P
                 section.card #tokens aria-label="Tokens" {
                     (table(&["Name", "Role", "Scope", "Expires", ""], rows))
                 }
-                (token_work::render(&fleet))
+                (token_work::render(&fleet, &work))
             }
             div { (card("new-token", "New token", "", creation)) }
         }

@@ -47,6 +47,23 @@ fn revocation_names_the_work_and_can_pause_it_later() {
 }
 
 #[test]
+fn work_of_unknown_name_is_not_found() {
+    let server = TestServer::start();
+    let admin = server.admin();
+    admin.create_token("gone", "viewer", json!({ "person": "ann@x" }));
+    admin.call("DELETE tokens/gone").expect(204);
+    for (method, route) in [("GET", "work"), ("POST", "pause")] {
+        let call = |name: &str| admin.call(&format!("{method} tokens/{name}/{route}"));
+        for name in ["admin", "gone", "Ann%40x"] {
+            call(name).expect(200);
+        }
+        for name in ["ann", "Gone", "qrt_secret"] {
+            call(name).problem(404).code("unknown-token").lacks("qrt_secret");
+        }
+    }
+}
+
+#[test]
 fn pause_ends_a_canary_and_its_follower_once() {
     let server = TestServer::start();
     server.add_idle_cluster("other", json!({ "env": "prod" }));
