@@ -97,7 +97,8 @@ def rest_only(lab: Lab) -> None:
 
         task = submit("delete", {"confirm": NAME, "delete-machines": True}, yes_through="delete-machines")
         ann.request("POST", f"tasks/{task}/approve").expect(403)
-        admin.request("POST", f"tasks/{task}/approve").expect(200)
+        bob = admin.create_token("bob", "operator", labels=LABELS, person="bob")
+        bob.request("POST", f"tasks/{task}/approve").expect(200)
         ann.wait_for_task(task, seconds=JOB_TIMEOUT)
         assert not lab.nodes and not admin.items("clusters")
         events = [entry["event"] for entry in admin.items("audit")]

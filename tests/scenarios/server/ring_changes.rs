@@ -92,14 +92,18 @@ async fn server_with_template(machines: usize) -> (ServerEnv, TestProvider) {
     (server, provider)
 }
 
-/// Asks to delete the cluster `shop`, and lets a second person approve that.
-async fn delete_shop(server: &ServerEnv, flags: &str) {
-    let token = server.path("token");
-    let create = "token create ann --role operator --person ann";
-    fs::write(&token, server.run(create).await.code(0).out).unwrap();
+/// Asks to delete the cluster `shop`, and lets a second person approve that. Returns the task.
+async fn delete_shop(server: &ServerEnv, flags: &str) -> String {
+    let run_as = async |name: &str, role: &str, line: &str| {
+        let token = server.path("token");
+        let create = format!("token create {name} --role {role} --person {name}");
+        fs::write(&token, server.run(&create).await.code(0).out).unwrap();
+        server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), line).await.code(0).out
+    };
     let line = format!("delete -c shop --confirm shop --delete-machines --detach {flags}");
-    let approve = format!("queue approve {}", server.run(&line).await.code(0).out.trim());
-    server.run_with("QUORATE_TOKEN_FILE", token.to_str().unwrap(), &approve).await.code(0);
+    let task = run_as("bob", "admin", &line).await.trim().to_owned();
+    run_as("ann", "operator", &format!("queue approve {task}")).await;
+    task
 }
 
 /// Two nodes have joined, since `--stop-after` does not count the first. One machine is unused.
@@ -118,11 +122,11 @@ async fn running_node_of_half_created_cluster_is_deleted_by_a_job() {
     let moved = server.run("cluster set shop --provider other").await;
     moved.code(2).assert_stderr("no longer find these machines");
     fs::copy(provider.path(), secrets.join("cloud")).unwrap();
-    delete_shop(&server, "").await;
-    let watched = server.run("watch last").await.code(0);
+    let task = delete_shop(&server, "").await;
+    let watched = server.run(&format!("watch {task}")).await.code(0);
     watched.assert_stdout("stopped before stage 5 of 5, delete-machines");
     assert_eq!(provider.nodes(), [0, 1, 2]);
-    server.run("continue last --yes-through delete-machines").await.code(0);
+    server.run(&format!("continue {task} --yes-through delete-machines")).await.code(0);
     assert!(provider.nodes().is_empty());
     server.run("cluster list").await.code(0).assert_stdout("has no clusters");
     server.shutdown().await;
@@ -181,8 +185,8 @@ async fn cluster_from_template_survives_crash_and_is_deleted() {
     let grown = server.run("grow -c shop --new-machines 1").await;
     grown.code(2).assert_stderr("template small allows 1");
 
-    delete_shop(&server, "--yes-through delete-machines").await;
-    server.run("watch last").await.code(0);
+    let task = delete_shop(&server, "--yes-through delete-machines").await;
+    server.run(&format!("watch {task}")).await.code(0);
     assert_eq!((provider.nodes(), provider.deleted()), (vec![], vec![0]));
     server.run("cluster list").await.code(0).assert_stdout("has no clusters");
     for name in ["log", ".quorate/server/server.db", ".quorate/state.db"] {

@@ -11,6 +11,9 @@ use crate::{
 use quorate_schedule::{JobSetting, Policy};
 use std::collections::BTreeSet;
 
+const TWO_PEOPLE_HINT: &str = "one person must ask and another approve, each with single sign-on \
+                               or with a token that the token `admin` has created with --person";
+
 /// Returns `true` if two callers may be one person. `ann~1` may be a second account of `ann`.
 fn may_be_same(one: &str, other: &str) -> bool {
     person_of(one).split('~').next() == person_of(other).split('~').next()
@@ -38,6 +41,24 @@ impl Token {
 }
 
 impl Task {
+    fn set_requesters(&mut self, caller: &Token) {
+        (self.requesters, self.requester_issuer) = (caller.holders(), caller.owner.issuer.clone());
+    }
+
+    /// Checks that neither of requester and approver could have invented the other's person.
+    fn check_issuers(&self, caller: &Token, requested_by: &str) -> Result<(), Refusal> {
+        let of_approver =
+            caller.owner.issuer.as_ref().filter(|name| self.requesters.contains(*name));
+        let of_requester =
+            self.requester_issuer.as_ref().filter(|name| caller.holders().contains(*name));
+        let Some(issuer) = of_approver.or(of_requester) else { return Ok(()) };
+        let message = format!(
+            "{} cannot approve a request of {requested_by}: token {issuer} could act as both",
+            caller.name
+        );
+        Err(Refusal::forbidden("own-task", message, TWO_PEOPLE_HINT))
+    }
+
     /// Makes a new task wait for the approval of a second person, even if the caller is an admin.
     pub fn require_second_person(&mut self, caller: &Token, reason: &str) {
         let mut flags = self.approval.take().map(|approval| approval.flags).unwrap_or_default();
@@ -46,7 +67,7 @@ impl Task {
         flags.extend(self.risks.iter().cloned());
         // Nobody has seen the task yet, so this is still its first revision.
         self.asked_flags.clear();
-        self.requesters = caller.holders();
+        self.set_requesters(caller);
         self.ask_for(Some(Approval { requested_by: caller.name.clone(), flags }), false);
     }
 
@@ -60,7 +81,7 @@ impl Task {
         let approval = if self.requesters.is_empty() || flags.is_empty() {
             caller.approval_for(flags)
         } else {
-            self.requesters = caller.holders();
+            self.set_requesters(caller);
             Some(Approval { requested_by: caller.name.clone(), flags })
         };
         self.ask_for(approval, is_further_work);
@@ -77,7 +98,9 @@ impl Task {
             true => BTreeSet::from([caller.name.clone()]),
             false => caller.holders(),
         };
-        let Some(person) = holders.into_iter().find(has_asked) else { return Ok(()) };
+        let Some(person) = holders.into_iter().find(has_asked) else {
+            return self.check_issuers(caller, requested_by);
+        };
         let is_own = person_of(requested_by) == person_of(&caller.name);
         let message = match is_own {
             true => "you cannot approve your own request".into(),
@@ -87,12 +110,10 @@ impl Task {
             ),
         };
         let mut hint = format!("ask a colleague to run `{}`", self.approve_command());
-        if !is_own {
-            let maker = match caller.owner.person {
-                Some(_) => "that another admin has created",
-                None => "from `quorate token create --person`",
-            };
-            hint += &format!(", with single sign-on or with a token {maker}");
+        if !self.requesters.is_empty() && (!is_own || caller.owner.person.is_none()) {
+            hint = TWO_PEOPLE_HINT.into();
+        } else if !is_own {
+            hint += ", with single sign-on or with a token that another admin has created";
         }
         Err(Refusal::forbidden("own-task", message, &hint))
     }

@@ -81,7 +81,7 @@ impl PersonLogin {
             allow_stress: false,
             created_at: self.created_at,
             expires_at: Some(self.expires_at),
-            owner: Owner { person: Some(self.person.clone()), makers: Default::default(), groups },
+            owner: Owner { person: Some(self.person.clone()), groups, ..Owner::default() },
         };
         let covers_all = |token: &Token| token.is_full_admin() || self.groups.len() == 1;
         viewer.by_group().into_iter().find(covers_all).unwrap_or(viewer)

@@ -282,6 +282,9 @@ pub struct Task {
     /// The people who may have asked for it, if even an admin needs a second person for it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub requesters: BTreeSet<String>,
+    /// The root token that has named those people, and that therefore cannot approve it either.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub requester_issuer: Option<String>,
     /// The operator who saved the schedule whose slot made it, and who therefore cannot approve it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub scheduled_by: Option<String>,
@@ -414,6 +417,7 @@ impl Task {
             risks: BTreeSet::new(),
             is_by_admin: false,
             requesters: BTreeSet::new(),
+            requester_issuer: None,
             scheduled_by: None,
             deletes_cluster: false,
             fails_fast: false,

@@ -51,8 +51,12 @@ pub struct Owner {
     /// The person to whom it belongs.
     pub person: Option<String>,
     /// The people who have created it, or the tokens that led to it. They could know its secret.
-    /// A token without a person has the names of those tokens instead.
+    /// A maker without a person has its token's name instead.
     pub makers: BTreeSet<String>,
+    /// The root token that has named its person, or its first maker. A root token has neither a
+    /// person nor a maker. Unlike a shared maker, a shared issuer does not make two people one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
     /// The groups of a login that has several, strongest first.
     #[serde(skip)]
     pub groups: Vec<Group>,
@@ -124,12 +128,12 @@ impl Token {
     /// Returns the owner of a token that this caller creates; by default, the caller's person.
     pub fn owner_of_new_token(&self, person: Option<String>) -> Owner {
         let own = &self.owner;
-        let makers = match (&own.person, &person) {
-            // Every token descends from the first, so that one must be able to name people.
-            (None, Some(_)) => BTreeSet::new(),
-            (Some(_), _) | (None, None) => self.holders(),
+        // Every token descends from a root token, so that one must be able to name two people.
+        let (makers, issuer) = match own.is_unknown() && person.is_some() {
+            true => (BTreeSet::new(), Some(self.name.clone())),
+            false => (self.holders(), own.issuer.clone()),
         };
-        Owner { person: person.or_else(|| own.person.clone()), makers, groups: Vec::new() }
+        Owner { person: person.or_else(|| own.person.clone()), makers, issuer, groups: Vec::new() }
     }
 
     pub(crate) fn with_rights_of(&self, group: &Group) -> Self {

@@ -99,9 +99,30 @@ fn token_without_person_counts_as_its_maker_only_in_deletions() {
         for approver in &family {
             assert_eq!(fleet.approve(approver, &task, None).unwrap_err().code, "own-task");
         }
-        fleet.approve(&made_by(&admin(), "t", Role::Operator, Some("bob")), &task, None).unwrap();
         fleet.approve(&token("from-earlier-release", Role::Operator), &task, None).unwrap();
     }
+}
+
+#[test]
+fn token_without_person_cannot_invent_its_second_person() {
+    let fleet = fleet_of(&["a"]);
+    let (root, child) = (admin(), made_by(&admin(), "child", Role::Admin, None));
+    let [ann, bob] = ["ann", "bob"].map(|name| made_by(&root, "t", Role::Admin, Some(name)));
+    let [eve, joe] = ["eve", "joe"].map(|name| made_by(&child, "t", Role::Admin, Some(name)));
+    let of_ann = made_by(&ann, "t", Role::Admin, Some("kim"));
+    let refusal = |asker: &Token, approver: &Token| {
+        let tasks = fleet.submit(asker, submission("a", request("delete"), LIGHT), START);
+        let mut task = tasks.unwrap().remove(0);
+        task.require_second_person(asker, "deleting");
+        fleet.approve(approver, &task, None).err().map(|refusal| refusal.code)
+    };
+    for (one, other) in
+        [(&root, &ann), (&root, &of_ann), (&child, &ann), (&child, &eve), (&eve, &joe)]
+    {
+        let both = [refusal(one, other), refusal(other, one)];
+        assert_eq!(both, [Some("own-task"); 2], "{} and {}", one.name, other.name);
+    }
+    assert_eq!([refusal(&ann, &bob), refusal(&of_ann, &bob)], [None; 2]);
 }
 
 #[test]

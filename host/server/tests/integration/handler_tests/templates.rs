@@ -133,9 +133,10 @@ fn failed_creation_is_deleted_with_its_machines() {
     let cancel = json!({ "instruction": "cancel" });
     ann.send(&format!("POST tasks/{task}/instructions"), &cancel).expect(200);
 
+    let bob = admin.create_token("bob", "admin", json!({ "person": "bob" }));
     // The tag alone is no proof: a restored server would not know that the cluster has grown.
     fs::write(server.path("machine"), "later").unwrap();
-    let task = admin.submit("new", deletion("new"));
+    let task = bob.submit("new", deletion("new"));
     ann.call(&format!("POST tasks/{task}/approve")).expect(200);
     let refused = ann.finish(&task, "failed").to_string();
     assert!(refused.contains("has no record of it"), "{refused}");
@@ -146,7 +147,7 @@ fn failed_creation_is_deleted_with_its_machines() {
     set_provider("region=far").problem(422).contains("no longer find these machines: i-1");
     set_provider("region=typo").problem(424);
     set_provider("size=large").expect(200);
-    let task = admin.submit("new", deletion("new"));
+    let task = bob.submit("new", deletion("new"));
     admin.call(&format!("POST tasks/{task}/approve")).problem(403).code("own-task");
     ann.call(&format!("POST tasks/{task}/approve")).expect(200);
     ann.finish(&task, "done");
