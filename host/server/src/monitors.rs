@@ -1,4 +1,5 @@
 //! The loops that watch the clusters, and record what they find.
+pub(crate) mod backup_stores;
 pub(crate) mod clock;
 pub(crate) mod coverage;
 pub(crate) mod healing;

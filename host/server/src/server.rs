@@ -159,6 +159,8 @@ impl Server {
         let name = "monitor of repairs and backups";
         loops.spawn_on(jobs.handle(), name, &state, monitors::coverage::run);
         loops.spawn_on(jobs.handle(), "self-healing", &state, monitors::healing::run);
+        let name = "monitor of backup stores";
+        loops.spawn_on(jobs.handle(), name, &state, monitors::backup_stores::run);
         loops.spawn("monitor of racks", &state, monitors::placement::run);
         loops.spawn("monitor of the clock", &state, monitors::clock::run);
         loops.spawn("monitor of single sign-on", &state, monitors::sign_on::run);

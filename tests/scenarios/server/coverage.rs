@@ -1,5 +1,5 @@
 //! The server's view of repairs and backups, after real jobs.
-use super::ServerEnv;
+use super::{ServerEnv, spawn_server};
 use crate::{
     backup::upload_command,
     backup_store::create_store,
@@ -81,5 +81,30 @@ async fn failed_drill_and_purge_of_the_last_backup_alarm() {
     server.run(&format!("{purge} --allow-last")).await.code(0);
     server.wait_for_log("prod: the backup is overdue").await;
     assert!(!server.run("repairs status -c prod").await.out.contains(&format!("(job {job})")));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs rclone"]
+async fn backup_deleted_by_others_alarms_until_it_is_back() {
+    let env = TestEnv::from_spec(TestEnv::small_spec(SimRelease::V4_1_9, 1, 1)).await;
+    let store = create_store(&env);
+    let mut server = ServerEnv::without_cluster(env, &[]).await;
+    server.add_cluster("prod", &server.env).await;
+    // The saved label must not hide the backup from the server.
+    let save = format!("cluster set prod --no-check --store {store} --arg backups.label=other");
+    server.run(&save).await.code(0);
+    server.run("schedule add yearly --zone UTC --cron '0 0 1 7 *' -- backup -c prod").await.code(0);
+    server.run("backup -c prod").await.code(0);
+    for (from, to, news) in [("store", "away", "overdue"), ("away", "store", "no longer overdue")] {
+        // A server lists the stores when it starts.
+        server.process.child.kill().await.unwrap();
+        std::fs::rename(server.path(from), server.path(to)).unwrap();
+        std::fs::create_dir(server.path(from)).unwrap();
+        let flags = ["--probe-interval", "200ms"];
+        (server.process, server.url) =
+            spawn_server(server.home.path(), "127.0.0.1:0", &flags).await;
+        server.wait_for_log(&format!("prod: the backup is {news}")).await;
+    }
     server.shutdown().await;
 }

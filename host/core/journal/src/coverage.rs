@@ -24,6 +24,7 @@ pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
 pub use drills::{Drill, DrillReader, Drills};
 pub use job_stores::JobStores;
 pub use keyspace_repairs::KeyspaceRepairs;
+pub use known_backups::StoreListing;
 pub use quorate_contract::ListedBackup;
 pub use repair_cycles::{RepairCycle, RepairCycles, SlowRepair};
 pub use table_status::{IgnoreReason, RepairState, TableStatus};

@@ -6,7 +6,7 @@ use super::{
 use crate::{EngineError, Session};
 use quorate_journal::{
     JobDefinition,
-    coverage::{ClusterHistory, RepairCycle},
+    coverage::{ClusterHistory, RepairCycle, StoreListing},
 };
 use quorate_lifecycle::TableChoice;
 use quorate_ring::{RingIdentity, Topology};
@@ -36,6 +36,20 @@ impl Session {
     /// The store cannot be read or written.
     pub async fn forget_future(&self, ring: RingIdentity) -> Result<ClusterHistory, EngineError> {
         Ok(self.database.histories().forget_after(ring, self.clock.wall_now()).await?)
+    }
+
+    /// Corrects the backups in a cluster's history by the list of its store.
+    ///
+    /// # Errors
+    /// The history cannot be read or written.
+    pub async fn save_listing(
+        &self,
+        ring: RingIdentity,
+        listing: StoreListing,
+    ) -> Result<(), EngineError> {
+        let edit = move |history: &mut ClusterHistory| history.apply_listing(&listing);
+        self.database.histories().edit_history(ring, Box::new(edit)).await?;
+        Ok(())
     }
 
     /// Says how long a job will take, if it repairs the whole ring and an earlier one gives a pace.

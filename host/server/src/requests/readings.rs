@@ -8,7 +8,7 @@ use crate::{
 use quorate_contract::{ArgumentKind, ArgumentRole, Manifest, Purpose};
 use quorate_engine::{ClusterSurvey, EngineError, LogRequest};
 use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest};
-use quorate_journal::coverage::{ClusterHistory, JobStores};
+use quorate_journal::coverage::{ClusterHistory, JobStores, StoreListing};
 use quorate_schedule::CqlPortState;
 use quorate_spec::{CommandRoles, Consequence};
 use quorate_views::{NodeLog, NodeReport};
@@ -100,7 +100,8 @@ pub(crate) fn node_log(
     })
 }
 
-/// Lists the cluster's saved store, by a dry run of the command that offers this.
+/// Lists the cluster's saved store, by a dry run of the command that offers this. Each list
+/// corrects the cluster's history.
 pub(crate) fn backups(state: &Arc<State>, cluster: &Cluster) -> SharedRead<Arc<BackupList>> {
     state.live.backup_lists.get(key(cluster, ""), STORE_PAUSE, state.now(), || {
         Box::pin(read_store(state.clone(), cluster.clone()))
@@ -124,7 +125,12 @@ fn list_request(cluster: &Cluster, command: &Manifest) -> Option<TaskRequest> {
         Some((argument.name.clone(), input))
     });
     let (name, arguments) = (command.name.clone(), arguments.collect());
-    let request = TaskRequest { command: name, arguments, ..TaskRequest::default() };
+    // A saved label, or the saved name of another cluster, would hide some of the backups.
+    let filters = [ArgumentRole::Identifier, ArgumentRole::ClusterName, ArgumentRole::NarrowsScope];
+    let saved = cluster.spec.arguments.get(&name).into_iter().flat_map(|saved| saved.keys());
+    let without = saved.filter(|key| filters.iter().any(|role| roles.argument_has(key, *role)));
+    let without = without.filter(|key| value(key).is_none()).cloned().collect();
+    let request = TaskRequest { command: name, arguments, without, ..TaskRequest::default() };
     Consequence::before_plan(command, value).is_read_only().then_some(request)
 }
 
@@ -141,9 +147,30 @@ async fn read_store(state: Arc<State>, cluster: Cluster) -> Result<Arc<BackupLis
     nodes.sort_by_key(|address| {
         cluster.health.get(address).is_none_or(|health| health.state != CqlPortState::Up)
     });
-    match list_on(&state, &cluster, &request, nodes.first()).await {
+    let expected = history(&state, &cluster).await?.expected_backups();
+    let list = match list_on(&state, &cluster, &request, nodes.first()).await {
         Err(_) if nodes.len() > 1 => list_on(&state, &cluster, &request, nodes.get(1)).await,
         result => result,
+    }?;
+    if !expected.is_empty() {
+        let (stores, backups) = (list.stores.clone(), list.backups.clone());
+        let listing = StoreListing { expected, stores, backups, at: state.now() };
+        correct_history(&state, &cluster, listing).await;
+    }
+    Ok(list)
+}
+
+/// Only logs a failure, since an operator may need the list for a restore.
+async fn correct_history(state: &State, cluster: &Cluster, listing: StoreListing) {
+    let name = &cluster.name;
+    if let Some(tag) = listing.unidentified().map(|backup| &backup.tag) {
+        state.log(&format!("{name}: cannot check for deleted backups while {tag} is unreadable"));
+    }
+    match state.session.save_listing(cluster.identity(), listing).await {
+        Ok(()) => state.live.reload_history(name, None),
+        Err(error) => {
+            state.log(&format!("{name}: cannot record the list of backups: {}", error.summary()));
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use super::{
     drills::{Drill, Drills},
     job_stores::JobStores,
     keyspace_repairs::{KeyspaceRepairs, KeyspaceSummary},
-    known_backups::KnownBackups,
+    known_backups::{KnownBackups, StoreListing},
     repair_cycles::RepairCycles,
 };
 use quorate_ring::{ClusterName, HostId, MemberIdentity, Replication, RingIdentity, Topology};
@@ -109,7 +109,7 @@ pub struct ClusterHistory {
     pub tables_read_at: Option<u64>,
     /// The reason why the latest try to read its tables failed.
     pub tables_problem: Option<String>,
-    /// Its newest complete backup that was neither purged nor found damaged.
+    /// Its newest complete backup that was neither purged, nor found damaged or missing.
     pub last_backup: Option<CompleteBackup>,
     #[serde(default, skip_serializing_if = "KnownBackups::is_empty")]
     backups: KnownBackups,
@@ -165,6 +165,21 @@ impl ClusterHistory {
         self.edit_backups(|backups| backups.change(changed));
     }
 
+    /// Returns the start times of the complete backups that a store should have.
+    pub fn expected_backups(&self) -> Vec<u64> {
+        self.backups.expected()
+    }
+
+    /// Records which of the expected backups the store has lost, and which it has again.
+    pub fn apply_listing(&mut self, listing: &StoreListing) {
+        self.edit_backups(|backups| backups.apply_listing(listing));
+    }
+
+    /// Returns the backup that would be the last one if its store listed it as complete.
+    pub fn missing_backup(&self) -> Option<CompleteBackup> {
+        self.backups.newest_missing().filter(|missing| Some(missing) > self.last_backup.as_ref())
+    }
+
     fn edit_backups(&mut self, edit: impl FnOnce(&mut KnownBackups)) {
         // An older quorate stores only the last backup.
         if let Some(last) = self.last_backup.take() {
@@ -175,8 +190,8 @@ impl ClusterHistory {
         self.last_backup = self.backups.newest_usable();
     }
 
-    /// Returns since when all complete backups are purged or damaged; `None` if one is left, or the
-    /// cluster never had one.
+    /// Returns since when all complete backups are purged, damaged or missing; `None` if one is
+    /// left, or the cluster never had one.
     pub fn all_backups_lost_at(&self) -> Option<u64> {
         self.backups.last_loss().filter(|_| self.last_backup.is_none())
     }

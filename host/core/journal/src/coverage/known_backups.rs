@@ -3,7 +3,7 @@ use super::{
     backup::{ChangedBackups, CompleteBackup},
     job_stores::JobStores,
 };
-use quorate_contract::BackupChange;
+use quorate_contract::{BackupChange, ListedBackup, ListedState};
 use quorate_schedule::JobId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -13,7 +13,28 @@ const MAX_BACKUPS: usize = 256;
 /// The key for the reports of jobs that name no store. They always count.
 const UNNAMED_STORE: &str = "";
 
-/// The facts about one backup. Each only grows, so reports may come in any order.
+/// A successful read of all backups in a cluster's saved stores.
+#[derive(Clone, Debug)]
+pub struct StoreListing {
+    /// The history's `expected_backups` from before the read. A later backup may have been
+    /// unfinished during the read, so the list says nothing about it.
+    pub expected: Vec<u64>,
+    /// The stores that were read.
+    pub stores: JobStores,
+    /// Their backups.
+    pub backups: Vec<ListedBackup>,
+    /// The time of the read.
+    pub at: u64,
+}
+
+impl StoreListing {
+    /// Returns an entry whose job is unknown. It may be any backup that seems to be absent.
+    pub fn unidentified(&self) -> Option<&ListedBackup> {
+        self.backups.iter().find(|backup| backup.created_ms == 0)
+    }
+}
+
+/// The facts about one backup. Those from jobs only grow, so reports may come in any order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 struct KnownBackup {
@@ -22,6 +43,9 @@ struct KnownBackup {
     job: Option<JobId>,
     /// By the URL of the store.
     stores: BTreeMap<String, StoredBackup>,
+    /// The time since which its store no longer lists it as complete.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    missing_since: Option<u64>,
 }
 
 /// The facts about a backup in one store.
@@ -61,7 +85,21 @@ impl KnownBackup {
 
     /// Returns since when the backup cannot be restored; `None` if it can.
     fn lost_at(&self) -> Option<u64> {
+        self.reported_lost_at().or(self.missing_since)
+    }
+
+    /// Returns when a job purged the backup, or found it damaged.
+    fn reported_lost_at(&self) -> Option<u64> {
         self.originals().filter_map(StoredBackup::lost_at).min()
+    }
+
+    fn primary_urls(&self) -> impl Iterator<Item = &String> {
+        self.stores.iter().filter(|(_, stored)| stored.is_primary).map(|(url, _)| url)
+    }
+
+    /// Returns `true` if a job has completed the backup in a named store, and none has purged it.
+    fn is_expected(&self) -> bool {
+        self.job.is_some() && self.primary_urls().next().is_some() && !self.is_removed()
     }
 
     fn is_removed(&self) -> bool {
@@ -105,17 +143,50 @@ impl KnownBackups {
         }
     }
 
+    pub(super) fn expected(&self) -> Vec<u64> {
+        self.0.iter().filter(|(_, known)| known.is_expected()).map(|(at, _)| *at).collect()
+    }
+
+    pub(super) fn apply_listing(&mut self, listing: &StoreListing) {
+        let has_unidentified = listing.unidentified().is_some();
+        for began_at in &listing.expected {
+            let Some(known) = self.0.get_mut(began_at) else { continue };
+            let listed = listing.backups.iter().filter(|backup| backup.created_ms == *began_at);
+            let states = Vec::from_iter(listed.map(|backup| backup.state));
+            let is_unreadable =
+                states.contains(&ListedState::Unreadable) || states.is_empty() && has_unidentified;
+            let has_all_stores = known.primary_urls().all(|url| listing.stores.urls.contains(url));
+            if states.contains(&ListedState::Complete) {
+                known.missing_since = None;
+            } else if has_all_stores && !is_unreadable {
+                known.missing_since.get_or_insert(listing.at);
+            }
+        }
+    }
+
+    /// Returns the newest backup that would count if its store listed it as complete.
+    pub(super) fn newest_missing(&self) -> Option<CompleteBackup> {
+        let (at, known) = self.0.iter().rfind(|(_, known)| {
+            known.missing_since.is_some() && known.reported_lost_at().is_none()
+        })?;
+        Some(CompleteBackup { began_at: *at, job: known.job.clone()? })
+    }
+
     pub(super) fn newest_time(&self) -> Option<u64> {
         let stored = self.0.values().flat_map(|known| known.stores.values());
         let changes = stored.filter_map(|one| {
             one.damaged_at.max(one.intact_at).max(one.verified_at).max(one.removed_at)
         });
-        changes.max().max(self.0.keys().next_back().copied())
+        let missing = self.0.values().filter_map(|known| known.missing_since);
+        changes.chain(missing).max().max(self.0.keys().next_back().copied())
     }
 
     /// Forgets the backups and the good checks after `now`. Later losses count from `now`.
     pub(super) fn forget_after(&mut self, now: u64) {
         self.0.retain(|began_at, _| *began_at <= now);
+        for known in self.0.values_mut() {
+            known.missing_since = known.missing_since.min(Some(now));
+        }
         for stored in self.0.values_mut().flat_map(|known| known.stores.values_mut()) {
             stored.intact_at.take_if(|at| *at > now);
             stored.verified_at.take_if(|at| *at > now);
@@ -172,10 +243,10 @@ impl KnownBackups {
     /// Returns `true` if a complete backup is damaged, and was not removed.
     pub(super) fn has_damaged(&self) -> bool {
         let mut complete = self.0.values().filter(|known| known.job.is_some());
-        complete.any(|known| !known.is_removed() && known.lost_at().is_some())
+        complete.any(|known| !known.is_removed() && known.reported_lost_at().is_some())
     }
 
-    /// Returns when a complete backup was last removed or found damaged.
+    /// Returns when a complete backup was last removed, or found damaged or missing.
     pub(super) fn last_loss(&self) -> Option<u64> {
         self.0.values().filter(|known| known.job.is_some()).filter_map(KnownBackup::lost_at).max()
     }

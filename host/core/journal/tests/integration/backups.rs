@@ -1,8 +1,9 @@
 //! The rings of stored backups, and a history's last backup after purges and checks.
-use quorate_contract::{BackupChange, BackupContext, RingRecord};
+use quorate_contract::{BackupChange, BackupContext, ListedBackup, ListedState, RingRecord};
 use quorate_fixtures::ClusterFixture;
 use quorate_journal::coverage::{
-    ChangedBackups, ClusterHistory, CompleteBackup, Drill, JobStores, group_rings, ring_record,
+    ChangedBackups, ClusterHistory, CompleteBackup, Drill, JobStores, StoreListing, group_rings,
+    ring_record,
 };
 use quorate_ring::{HostId, Topology};
 use quorate_schedule::JobId;
@@ -183,4 +184,58 @@ fn verification_holds_for_its_store_until_damage_is_found() {
         assert_eq!(found, expected, "at {at}");
     }
     assert_eq!(history.backup_verified_at(7, &stores("dc1=s3://a,dc2=s3://b")), None);
+}
+
+/// Returns a list that is read at the time 20.
+fn listing(before: &ClusterHistory, store: &str, found: &[(u64, ListedState)]) -> StoreListing {
+    let backups = (found.iter())
+        .map(|&(created_ms, state)| ListedBackup { created_ms, state, ..ListedBackup::default() })
+        .collect();
+    StoreListing { expected: before.expected_backups(), stores: stores(store), backups, at: 20 }
+}
+
+#[test]
+fn backup_counts_only_while_its_store_lists_it() {
+    use ListedState::{Complete, Damaged, Incomplete, Partial};
+    let mut history = ClusterHistory::default();
+    [2, 3].into_iter().for_each(|time| history.add_backup(backup(time), &stores("s3://a")));
+    let whole = history.clone();
+    for other in [(1, Complete), (3, Damaged), (3, Incomplete), (3, Partial)] {
+        history.apply_listing(&listing(&whole, "s3://a", &[(2, Complete), other]));
+        assert_eq!(history.last_backup, Some(backup(2)));
+        assert_eq!(history.missing_backup(), Some(backup(3)));
+        let again = listing(&history, "s3://a", &[(2, Complete), (3, Complete)]);
+        history.apply_listing(&again);
+        assert_eq!(history, whole);
+    }
+    history.apply_listing(&listing(&whole, "s3://a", &[]));
+    // The loss outlives a restart, and a second read of the backup's journal.
+    history = serde_json::from_str(&serde_json::to_string(&history).unwrap()).unwrap();
+    history.add_backup(backup(3), &stores("s3://a"));
+    assert_eq!((history.all_backups_lost_at(), history.has_damaged_backup()), (Some(20), false));
+    history.forget_after(15);
+    assert_eq!((history.all_backups_lost_at(), history.newest_time()), (Some(15), 15));
+    // A list does not read the files, so it cannot disprove damage.
+    history.change_backups(&changed(&[3], "s3://a", BackupChange::Damaged, 16));
+    history.apply_listing(&listing(&whole, "s3://a", &[(2, Complete), (3, Complete)]));
+    assert_eq!(history.last_backup, Some(backup(2)));
+}
+
+#[test]
+fn inconclusive_listing_keeps_the_backup() {
+    for (made_in, found) in [
+        ("s3://other", None),
+        ("", None),
+        ("dc1=s3://saved,dc2=s3://other", Some((3, ListedState::Partial))),
+        ("s3://saved", Some((3, ListedState::Unreadable))),
+        ("s3://saved", Some((0, ListedState::Unreadable))),
+    ] {
+        let mut history = ClusterHistory::default();
+        let before_its_end = listing(&history, "s3://saved", &[(3, ListedState::Incomplete)]);
+        history.add_backup(backup(3), &stores(made_in));
+        for list in [before_its_end, listing(&history, "s3://saved", found.as_slice())] {
+            history.apply_listing(&list);
+            assert_eq!(history.last_backup, Some(backup(3)), "{made_in}: {list:?}");
+        }
+    }
 }

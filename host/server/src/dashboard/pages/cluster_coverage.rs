@@ -156,6 +156,10 @@ pub(super) fn backup(coverage: &CoverageSnapshot, now: u64) -> Markup {
                 Some(at) => { "It became overdue " (relative(at, now)) "." },
                 None => "No schedule backs up the whole cluster, so it is never overdue.",
             }
+            @if let Some(missing) = coverage.history.missing_backup() {
+                " The backup of job " (job_link(&missing.job.0))
+                " does not count, because the store no longer lists it as complete."
+            }
         } (drill(coverage, now)) }
     }
 }
