@@ -21,13 +21,17 @@ use std::{
     sync::{Arc, Mutex},
     time::Duration,
 };
-use tokio::{runtime::Handle, sync::watch};
+use tokio::{runtime::Handle, sync::watch, time::Instant};
 
 /// The interval at which slots, windows and delays are checked.
 const TICK: Duration = Duration::from_secs(1);
 
 /// The pause after a change, in which more changes can arrive.
 const SETTLE: Duration = Duration::from_millis(10);
+
+/// The time between the starts of scheduled tasks. A job's start costs the most CPU, because it
+/// logs in and reads the ring, so many starts at once would delay requests and probes.
+const START_INTERVAL: Duration = Duration::from_millis(100);
 
 /// An executor: its task as its try began, and the channel that stops its job.
 type Executor = (Task, watch::Sender<StopRequest>);
@@ -49,20 +53,29 @@ impl Runs {
     /// Runs until the server exits.
     pub(crate) async fn dispatch(self) {
         let (state, limits) = (&self.state, self.state.limits);
+        let mut next_start = Instant::now();
         while state.lifecycle() != Lifecycle::Exiting {
             begin_round(TICK);
             // A failed write is logged, and the next round decides again.
             let _ = state.record(move |fleet, now| fleet.tick(now, &limits)).await;
+            let is_pacing = state.fleet().has_paced_tasks(state.now());
+            let may_start = is_pacing && Instant::now() >= next_start;
+            if may_start {
+                next_start = Instant::now() + START_INTERVAL;
+            }
             let lifecycle = state.lifecycle.subscribe();
             let _ = state
                 .record(move |fleet, now| match *lifecycle.borrow() {
-                    Lifecycle::Serving => fleet.advance_queues(now, &limits),
+                    Lifecycle::Serving => {
+                        fleet.advance_queues_paced(now, &limits, may_start.into())
+                    }
                     Lifecycle::Draining => shutdown_records(fleet, now, &limits),
                     Lifecycle::Exiting => Vec::new(),
                 })
                 .await;
             self.reconcile();
-            let _ = tokio::time::timeout(TICK, state.changed.notified()).await;
+            let next_round = if is_pacing { next_start } else { Instant::now() + TICK };
+            let _ = tokio::time::timeout_at(next_round, state.changed.notified()).await;
             tokio::time::sleep(SETTLE).await;
         }
     }

@@ -20,6 +20,19 @@ use std::collections::BTreeMap;
 /// The number of tasks that run in a cluster beside its disruptive one.
 const MAX_LIGHT_TASKS: usize = 4;
 
+/// The longest time for which pacing delays a task. Without this limit, the pace would cap the
+/// number of tasks that a server can run in a minute.
+const MAX_PACING_MS: u64 = 30_000;
+
+/// Returns `true` for a new task of a schedule. Hundreds of those may fall due at the same time.
+fn is_paced(task: &Task, now: u64) -> bool {
+    task.phase == Phase::Waiting
+        && task.schedule.is_some()
+        && task.tries == 0
+        && !task.is_front()
+        && now.abs_diff(task.created_at) < MAX_PACING_MS
+}
+
 /// The reason why a task waits. Texts are ids of other tasks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaitReason<'a> {
@@ -302,6 +315,21 @@ impl Fleet {
 
     /// Returns the records that start and park tasks now.
     pub fn advance_queues(&self, now: u64, limits: &Limits) -> Vec<Record> {
+        self.advance_queues_paced(now, limits, usize::MAX)
+    }
+
+    /// Returns `true` if [`Self::advance_queues_paced`] may hold a task back.
+    pub fn has_paced_tasks(&self, now: u64) -> bool {
+        self.tasks.values().any(|task| is_paced(task, now))
+    }
+
+    /// Like [`Self::advance_queues`], but starts at most `starts` new tasks of schedules.
+    pub fn advance_queues_paced(
+        &self,
+        now: u64,
+        limits: &Limits,
+        mut starts: usize,
+    ) -> Vec<Record> {
         if self.unreviewed_restore().is_some() {
             return Vec::new();
         }
@@ -323,7 +351,9 @@ impl Fleet {
                     park(pause_reason(&self.clusters[&task.cluster], &as_running, now));
                     records.push(Record::task(task, TaskChange::Started));
                 }
+                Verdict::Start if starts == 0 && is_paced(task, now) => {}
                 Verdict::Start if self.has_room_for(task, &room) => {
+                    starts -= usize::from(is_paced(task, now));
                     room.add(task);
                     records.push(Record::task(task, TaskChange::Started));
                 }

@@ -91,3 +91,23 @@ fn repair_is_parked_for_a_backup_that_needs_the_lock() {
     server.finish(&backup, DONE);
     assert!(server.runs(&repair));
 }
+
+#[test]
+fn pacing_delays_only_scheduled_tasks_and_not_for_long() {
+    let mut server = Server::new(64);
+    let scheduled = CLUSTERS.map(|name| server.submit(name, LIGHT));
+    server.fleet.tasks.values_mut().for_each(|task| task.schedule = Some("nightly".into()));
+    let manual = server.submit("d", LIGHT);
+    for (now, starts, running) in [
+        (START, 0, [false; 4]),
+        (START, 1, [true, false, false, false]),
+        (START + 29_999, 1, [true, true, false, false]),
+        (START + 30_000, 0, [true; 4]),
+    ] {
+        commit(&mut server.fleet, now, |fleet| fleet.advance_queues_paced(now, &LIMITS, starts));
+        let runs = |id: &String| server.fleet.tasks[id].state() == "running";
+        assert_eq!(scheduled.each_ref().map(runs), running);
+        assert!(runs(&manual));
+        assert_eq!(server.fleet.has_paced_tasks(now), running.contains(&false));
+    }
+}
