@@ -83,6 +83,17 @@ pub(crate) fn newest_jobs(
     rows.collect()
 }
 
+pub(crate) fn jobs_without_summary_prefix(
+    connection: &Connection,
+    prefix: &str,
+) -> rusqlite::Result<Vec<JobId>> {
+    let query = format!(
+        "SELECT id FROM job LEFT JOIN summary ON summary.job = job.id
+         WHERE substr(body, 1, length(?1)) IS NOT ?1 AND {IS_LISTED} ORDER BY created_at, id"
+    );
+    query_ids(connection, &query, [prefix])
+}
+
 pub(crate) fn active_jobs(connection: &Connection) -> rusqlite::Result<Vec<(JobId, i64)>> {
     let mut query = connection.prepare(
         "SELECT id, coalesce(epoch, 0) FROM job LEFT JOIN owner ON owner.job = job.id

@@ -124,6 +124,11 @@ impl Store for SqliteStore {
         self.pool.read(move |connection| job_index::newest_jobs(connection, before, limit))
     }
 
+    fn jobs_without_summary_prefix(&self, prefix: String) -> StoreFuture<'_, Vec<JobId>> {
+        self.pool
+            .read(move |connection| job_index::jobs_without_summary_prefix(connection, &prefix))
+    }
+
     fn active_jobs(&self) -> StoreFuture<'_, Vec<(JobId, i64)>> {
         self.pool.read(|connection| job_index::active_jobs(connection))
     }

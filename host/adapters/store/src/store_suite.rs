@@ -27,6 +27,7 @@ macro_rules! tests {
             job_being_removed_is_readable_and_unowned,
             instructions_are_numbered_in_order,
             waiters_see_writes,
+            summary_prefix_leaves_jobs_out,
             newest_summary_lasts_as_long_as_its_job,
             takeover_and_append_make_a_job_active
         );
@@ -264,4 +265,16 @@ pub(crate) async fn takeover_and_append_make_a_job_active(store: &dyn Store, oth
     other.mark_idle(seen.clone()).await.unwrap();
     writer.append(vec![warning(1)]).await.unwrap();
     assert_eq!(other.active_jobs().await.unwrap(), seen);
+}
+
+pub(crate) async fn summary_prefix_leaves_jobs_out(store: &dyn Store, other: &dyn Store) {
+    create(store, &id("none"), 1).await;
+    for text in ["abc", "cab"] {
+        create(store, &id(text), 2).await;
+        let position = JobPosition { created_at: 2, job: id(text) };
+        let summary = StoredSummary { length: 1, text: text.into() };
+        store.save_summaries(vec![(position, summary)]).await.unwrap();
+    }
+    let found = other.jobs_without_summary_prefix("ab".into()).await.unwrap();
+    assert_eq!(found, ["none", "cab"].map(id));
 }

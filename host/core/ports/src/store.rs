@@ -106,6 +106,9 @@ pub trait Store: InstructionSource {
         })
     }
 
+    /// Like [`jobs`](Self::jobs), but leaves out those whose summary begins with `prefix`.
+    fn jobs_without_summary_prefix(&self, prefix: String) -> StoreFuture<'_, Vec<JobId>>;
+
     /// Returns the jobs that may be running, each with its epoch, oldest first. A job is among them
     /// from any append or takeover until [`mark_idle`](Self::mark_idle).
     fn active_jobs(&self) -> StoreFuture<'_, Vec<(JobId, i64)>>;

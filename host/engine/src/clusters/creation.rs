@@ -130,7 +130,7 @@ pub(crate) async fn begin_creation(
 ) -> Result<(), EngineError> {
     let local = spec.new_cluster.as_ref().filter(|_| !is_stored_by_client(session, spec));
     let Some(name) = local else { return Ok(()) };
-    let statuses = session.job_statuses(&session.store.jobs().await?).await?;
+    let statuses = session.job_statuses(&session.jobs_that_may_add_nodes().await?).await?;
     // A job that this version cannot read cannot be continued either.
     let rivals = statuses.iter().flatten().filter(|it| {
         // Without declarations, any command may have an argument of that name.

@@ -88,8 +88,9 @@ impl Session {
         own: &JobView,
     ) -> Result<BTreeMap<Address, JobId>, EngineError> {
         let mut claimed = BTreeMap::new();
-        for status in self.job_statuses(&self.store.jobs().await?).await?.into_iter().flatten() {
-            if status.summary.created_at <= own.created_at {
+        let jobs = self.jobs_that_may_add_nodes().await?;
+        for status in self.job_statuses(&jobs).await?.into_iter().flatten() {
+            if !status.adds_nodes || status.summary.created_at <= own.created_at {
                 continue;
             }
             let (view, _) = self.instructed_view(&status.summary.job).await?;

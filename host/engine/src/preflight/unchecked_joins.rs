@@ -135,7 +135,7 @@ async fn find_joins(
     warnings: &mut Vec<String>,
 ) -> Result<BTreeMap<Address, UncheckedJoin>, EngineError> {
     let (mut joins, cluster) = (BTreeMap::new(), topology.cluster.to_string());
-    let jobs = session.store.jobs().await?;
+    let jobs = session.jobs_that_may_add_nodes().await?;
     let statuses = session.job_statuses(&jobs).await?;
     for (job, status) in jobs.iter().zip(statuses) {
         let status = match status {

@@ -1,5 +1,6 @@
 //! [`JobStatus`]: what lists and instructions need of a job, stored so that they need no fold.
 use super::journal_fold::JournalFold;
+use quorate_contract::{ArgumentRole, ChangeKind};
 use quorate_journal::{GrantRecord, JobCommand, StrategyComponent};
 use quorate_ports::{Instruction, IssuedInstruction, JobPosition, StoredSummary};
 use quorate_schedule::{JobEnd, StopCause, Transition};
@@ -7,12 +8,15 @@ use quorate_views::JobSummary;
 use serde::{Deserialize, Serialize};
 
 /// Raise this when a fold gives other values than before. Stored statuses are then built again.
-const FORMAT: u32 = 4;
+const FORMAT: u32 = 5;
 
 /// The state of a job after some of its records, without its nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct JobStatus {
     format: u32,
+    /// The job adds nodes or creates a cluster. This never changes, so an outdated status has it
+    /// right. It must stay the second member, for [`Self::prefix_if_no_nodes_added`].
+    pub(crate) adds_nodes: bool,
     /// The number of those records.
     pub(crate) length: u64,
     /// The job as lists show it.
@@ -37,6 +41,9 @@ impl JobStatus {
         let (view, job) = (&fold.view, &fold.view.job);
         Self {
             format: FORMAT,
+            adds_nodes: !view.definition.topology.new_hosts.is_empty()
+                || view.definition.policy.changes().any(|change| change.kind == ChangeKind::Join)
+                || view.definition.command.text(ArgumentRole::SavedName).is_some(),
             length: fold.length,
             summary: JobSummary::new(view),
             stopping: job.stopping().cloned(),
@@ -51,6 +58,11 @@ impl JobStatus {
             strategy: view.definition.strategy.clone(),
             grants: view.grants.clone(),
         }
+    }
+
+    /// Returns the beginning of the stored status of every job that adds no nodes.
+    pub(super) fn prefix_if_no_nodes_added() -> String {
+        format!(r#"{{"format":{FORMAT},"adds_nodes":false,"#)
     }
 
     /// Returns `None` if another version stored it in another form.

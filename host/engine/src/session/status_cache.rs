@@ -45,6 +45,11 @@ impl Session {
         Ok(summaries)
     }
 
+    /// Returns the jobs that add nodes, and those that have no stored status yet, oldest first.
+    pub(crate) async fn jobs_that_may_add_nodes(&self) -> Result<Vec<JobId>, StoreError> {
+        self.store.jobs_without_summary_prefix(JobStatus::prefix_if_no_nodes_added()).await
+    }
+
     /// Returns the current status of a job.
     ///
     /// # Errors

@@ -129,3 +129,20 @@ async fn requests_for_missing_jobs_fail_in_spawned_tasks() {
     });
     assert_eq!(requests.await.unwrap(), [true; 8]);
 }
+
+#[tokio::test]
+async fn search_for_added_nodes_leaves_out_other_jobs() {
+    let dir = tempfile::tempdir().unwrap();
+    let (session, jobs) = (session(dir.path()), ["adds", "other"].map(|id| JobId(id.into())));
+    for job in &jobs {
+        let topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=3").topology();
+        let mut created = created_record(topology, Policy::default());
+        created.job = job.clone();
+        created.topology.new_hosts.extend((job.0 == "adds").then_some(quorate_ring::NodeId(2)));
+        let writer = session.store.create(job).await.unwrap();
+        writer.append(vec![entry(0, Record::Created(Box::new(created)))]).await.unwrap();
+    }
+    assert_eq!(session.jobs_that_may_add_nodes().await.unwrap(), jobs);
+    session.job_summaries(&jobs).await.unwrap();
+    assert_eq!(session.jobs_that_may_add_nodes().await.unwrap(), jobs[..1]);
+}

@@ -158,6 +158,13 @@ impl Store for PostgresStore {
         })
     }
 
+    fn jobs_without_summary_prefix(&self, prefix: String) -> StoreFuture<'_, Vec<JobId>> {
+        let query = "SELECT id FROM job LEFT JOIN summary ON summary.job = id
+                     WHERE starts_with(body, $1) IS NOT TRUE AND NOT removing
+                     ORDER BY created_at, id";
+        Box::pin(async move { ids(self.query(sql!(query, prefix)).await?) })
+    }
+
     fn active_jobs(&self) -> StoreFuture<'_, Vec<(JobId, i64)>> {
         Box::pin(async move {
             let query = "SELECT id, epoch FROM job WHERE active AND NOT removing
