@@ -2,6 +2,7 @@
 pub(crate) mod backup_list;
 pub(crate) mod coverage_snapshot;
 pub(crate) mod cql_slots;
+pub(crate) mod json_cache;
 pub(crate) mod refusals;
 pub(crate) mod ring_snapshot;
 pub(crate) mod shared_reads;
@@ -78,6 +79,8 @@ pub(crate) struct Live {
     pub(crate) coverage: Mutex<HashMap<String, Arc<CoverageSnapshot>>>,
     /// The clusters whose history the coverage monitor has to read again, with any new tables.
     pub(crate) stale_histories: Mutex<BTreeMap<String, Option<TableRead>>>,
+    /// The schedules as their list shows them. Finding their next runs is slow.
+    pub(crate) schedules: Mutex<json_cache::JsonCache<quorate_fleet::Schedule>>,
     pub(crate) node_reports: SharedReads<Arc<NodeReport>>,
     pub(crate) node_logs: SharedReads<Arc<NodeLog>>,
     pub(crate) backup_lists: SharedReads<Arc<BackupList>>,

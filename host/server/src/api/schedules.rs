@@ -6,6 +6,7 @@ use super::{
 use crate::{
     http::reply::Reply,
     json::{Event, schedule_json},
+    live::lock,
     problem::Problem,
     requests::specs,
 };
@@ -27,7 +28,12 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
         cluster.as_ref().is_none_or(|name| *name == schedule.spec.cluster)
             && fleet.cluster_for(&call.token, &schedule.spec.cluster).is_ok()
     };
-    Ok(call.query.page_by_name(fleet.schedules.iter().filter(matches), schedule_json))
+    let cache = &call.state.live.schedules;
+    lock(cache).prune(&fleet.schedules);
+    let to_json = |schedule: &Schedule| {
+        lock(cache).get(&schedule.name, schedule, || serde_json::json!(schedule_json(schedule)))
+    };
+    Ok(call.query.page_by_name(fleet.schedules.iter().filter(matches), to_json))
 }
 
 pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
