@@ -47,6 +47,8 @@ pub struct JobView {
     pub blobs: BTreeSet<String>,
     /// Per node, what its command does now.
     pub progress: BTreeMap<NodeId, String>,
+    /// The texts of `progress`, without their counts.
+    pub progress_texts: BTreeMap<NodeId, String>,
     /// Per node, the progress that its command last reported.
     pub progress_counts: BTreeMap<NodeId, ProgressCount>,
     /// The latest messages, oldest first.
@@ -153,6 +155,7 @@ impl JobView {
             diverged: BTreeSet::new(),
             blobs: BTreeSet::new(),
             progress: BTreeMap::new(),
+            progress_texts: BTreeMap::new(),
             progress_counts: BTreeMap::new(),
             messages: Vec::new(),
             notes: ResultNotes::default(),
@@ -215,6 +218,7 @@ impl JobView {
             }
             Record::Finished { action, node, close } => self.close_action(action, *node, close),
             Record::Progress { node, text, count } => {
+                self.progress_texts.insert(*node, text.clone());
                 self.progress_counts.extend(count.map(|count| (*node, count)));
                 let count = count.map(|count| format!(" {count}")).unwrap_or_default();
                 self.progress.insert(*node, format!("{text}{count}"));
@@ -308,10 +312,12 @@ impl JobView {
         }
         if let Transition::StageStarted { nodes } = transition {
             self.progress.retain(|node, _| !nodes.contains(node));
+            self.progress_texts.retain(|node, _| !nodes.contains(node));
         }
         if let Transition::Started { node, .. } = transition {
             self.actions.remove(node);
             self.progress.remove(node);
+            self.progress_texts.remove(node);
             self.progress_counts.remove(node);
             self.diverged.remove(node);
         }

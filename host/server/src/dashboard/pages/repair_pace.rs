@@ -13,7 +13,7 @@ use quorate_contract::FieldContent;
 use quorate_fleet::{Phase, Task};
 use quorate_journal::JobView;
 use quorate_schedule::NodePhase;
-use quorate_views::{JobOverview, counted, node_activity};
+use quorate_views::{JobOverview, counted};
 use std::collections::BTreeMap;
 
 const INTENSITIES: [&str; 6] = ["0.1", "0.25", "0.5", "0.75", "0.9", "1"];
@@ -70,7 +70,7 @@ fn pace(view: &JobView, argument: &str, may_set: bool, now: u64) -> Markup {
                     "At 1, they never rest."
                 }
             }
-            (activities(view, now))
+            (activities(view))
         }
     };
     let aside = html! {
@@ -83,14 +83,12 @@ fn pace(view: &JobView, argument: &str, may_set: bool, now: u64) -> Markup {
 }
 
 /// Groups the running nodes by what they do. Most wait for their turn, so small groups come first.
-fn activities(view: &JobView, now: u64) -> Markup {
-    let mut groups = BTreeMap::<String, Vec<&str>>::new();
+fn activities(view: &JobView) -> Markup {
+    let mut groups = BTreeMap::<&str, Vec<&str>>::new();
     for node in view.job.in_phase(NodePhase::Running) {
         // Percentages would split the waiting nodes into so many groups that they hide the work.
-        let count = view.progress_counts.get(&node).map(|count| format!(" {count}"));
-        let text = node_activity(view, node, now);
-        let text = count.and_then(|count| text.strip_suffix(&count)).unwrap_or(&text);
-        groups.entry(text.to_owned()).or_default().push(&view.key(node).0);
+        let text = view.progress_texts.get(&node).map_or("", String::as_str);
+        groups.entry(text).or_default().push(&view.key(node).0);
     }
     let mut groups = Vec::from_iter(groups.into_iter().filter(|(text, _)| !text.is_empty()));
     groups.sort_by_key(|(_, nodes)| nodes.len());
