@@ -4,7 +4,7 @@ use crate::{
     test_env::{TestEnv, send_signal},
 };
 use quorate_sim::{ProcessPhase, Sim, SimRelease};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::time::Duration;
 
 async fn saved_cluster() -> TestEnv {
@@ -24,6 +24,13 @@ async fn answers_until_the_whole_ring_is_down() {
     let output = node(&["show", &seed, "--output", "json"]).await.code(0);
     let shown = &serde_json::from_str::<Value>(&output.out).unwrap()["nodes"][0];
     assert_eq!(shown["pending_compactions"], 7);
+    let task = json!({
+        "kind": "Compaction", "table": "shop.orders", "done": 1 << 18, "total": 1 << 20,
+        "unit": "bytes",
+    });
+    assert_eq!(shown["running_compactions"], json!([task]));
+    let output = node(&["show", &seed, "--via", "nodetool"]).await.code(0);
+    output.assert_stdout("Compaction on shop.orders: ").assert_stdout("(25%)");
     assert_eq!(shown["disks"][0]["holds"][0], "data");
     assert!(shown["load_bytes"].is_u64() && shown["snapshots"]["count"] == 0, "{shown}");
 

@@ -53,7 +53,7 @@ impl Sim {
         self.world.with_cluster(|cluster, _| cluster.metadata_members = nodes.to_vec());
     }
 
-    /// What `compactionstats` of a node shows as pending.
+    /// Sets a node's pending compactions of `shop.orders`. One of them runs.
     pub fn pending_compactions(&self, node: usize, pending: usize) {
         self.world.with_cluster(|cluster, _| cluster.node_mut(node).pending_compactions = pending);
     }

@@ -309,6 +309,13 @@ impl Cluster for CqlFirstCluster {
         self.nodetool.metadata_members(observer)
     }
 
+    fn running_compactions<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<Vec<quorate_ring::parse::Compaction>>, ClusterError>> {
+        self.nodetool.running_compactions(node)
+    }
+
     fn jvm_stats<'a>(
         &'a self,
         node: &'a NodeHost,

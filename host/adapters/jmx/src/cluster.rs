@@ -21,7 +21,7 @@ use quorate_ports::{
 };
 use quorate_ring::{
     Address, ClusterName, ExpectedNode, RingMember, canonical_release,
-    parse::{JvmStats, NetStats},
+    parse::{Compaction, JvmStats, NetStats},
 };
 use serde_json::Value;
 use std::sync::Arc;
@@ -133,6 +133,15 @@ impl Cluster for JmxFirstCluster {
             ring::members(&beans, &self.rings, RingUse::States).await
         };
         self.read(node, by_jmx, move || self.nodetool().poll_ring_members(node))
+    }
+
+    fn running_compactions<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> ClusterFuture<'a, Option<Vec<Compaction>>> {
+        let by_jmx =
+            |beans: Beans| async move { gauges::running_compactions(&beans).await.map(Some) };
+        self.read(node, by_jmx, move || self.nodetool().running_compactions(node))
     }
 
     fn jvm_stats<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, Option<JvmStats>> {

@@ -228,6 +228,15 @@ impl Cluster for Nodetool {
         Box::pin(async move { Ok(read_schema_versions::read_schema(self, node).await?) })
     }
 
+    fn running_compactions<'a>(
+        &'a self,
+        node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<Vec<parse::Compaction>>, ClusterError>> {
+        Box::pin(async move {
+            Ok(Some(self.query(node, &["compactionstats"], parse::running_compactions).await?))
+        })
+    }
+
     fn jvm_stats<'a>(
         &'a self,
         node: &'a NodeHost,

@@ -4,7 +4,7 @@ use crate::{
 };
 use quorate_ring::{
     Address, ClusterName, KeyspaceName, Replication, RingMember, Topology,
-    parse::{JvmStats, NetStats},
+    parse::{Compaction, JvmStats, NetStats},
 };
 use std::collections::BTreeMap;
 
@@ -127,6 +127,14 @@ pub trait Cluster: Send + Sync {
         &'a self,
         _node: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Option<JvmStats>, ClusterError>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Returns a node's running compactions, or `None` if they are not reported.
+    fn running_compactions<'a>(
+        &'a self,
+        _node: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Option<Vec<Compaction>>, ClusterError>> {
         Box::pin(async { Ok(None) })
     }
 

@@ -10,6 +10,7 @@
 //! final line end (`ring`).
 mod address;
 mod cms;
+mod compactions;
 mod cqlsh_keyspaces;
 mod describecluster;
 mod describering;
@@ -30,6 +31,7 @@ mod unknown_prefix;
 
 pub use address::{address, host_id};
 pub use cms::{CmsDescription, CmsState, cms, members as cms_members};
+pub use compactions::{Compaction, running_compactions};
 pub use cqlsh_keyspaces::{CqlKeyspaces, KEYSPACES_QUERY, cql_keyspaces};
 pub use describecluster::{
     DescribeClusterOutput, SchemaDescription, describecluster, describecluster_of_any_version,

@@ -98,7 +98,7 @@ pub use maintenance::{maintenance_json, maintenance_line, maintenance_text};
 pub use node_log::{NodeLog, safe_log_line};
 pub use node_periods::{NodePeriods, Period, PeriodKind};
 pub use node_reading::{DiskUse, NodeAnswer, NodeReading, ProcessTraces, SnapshotUse};
-pub use node_report::NodeReport;
+pub use node_report::{NodeReport, compaction_progress};
 pub use notice_message::{notice_json, notice_text};
 pub use output_line_splitter::{LineSplitter, OutputLine};
 pub use own_flags::down_node_hint;

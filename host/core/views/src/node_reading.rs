@@ -2,7 +2,7 @@
 //! is unknown.
 use quorate_ring::{
     Liveness, Node,
-    parse::{JvmStats, NetStats},
+    parse::{Compaction, JvmStats, NetStats},
 };
 use quorate_schedule::MaintenanceMark;
 
@@ -31,6 +31,8 @@ pub struct NodeReading {
     pub snapshots: Option<SnapshotUse>,
     /// The pending compactions.
     pub compactions: Option<u64>,
+    /// The running compactions, validations and similar tasks.
+    pub running_compactions: Option<Vec<Compaction>>,
     /// Its mode and its streams.
     pub streams: Option<NetStats>,
     /// The traces of its last process.

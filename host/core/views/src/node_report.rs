@@ -7,11 +7,11 @@ use crate::{
     stream_progress::bytes_text,
     timestamp,
 };
-use quorate_ring::parse::StreamPlan;
+use quorate_ring::parse::{Compaction, StreamPlan};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// The most streams of a node, and the most distinct notes below a table, that the text shows.
+/// The most streams, compactions and distinct notes that the text shows.
 const MAX_LISTED: usize = 10;
 
 /// The answer of `node show`.
@@ -38,6 +38,22 @@ fn stream_totals(plan: &StreamPlan) -> (String, u64, u64) {
     let parts = || plan.sessions.iter().flat_map(|session| [session.received, session.sent]);
     let (done, total) = (parts().map(|part| part.done).sum(), parts().map(|part| part.total).sum());
     (format!("{:?}", plan.operation), done, total)
+}
+
+/// Renders the progress of a compaction in its unit.
+pub fn compaction_progress(task: &Compaction) -> String {
+    let amount = match task.unit.as_str() {
+        "bytes" => format!("{} of {}", bytes_text(task.done), bytes_text(task.total)),
+        unit => format!("{} of {} {unit}", task.done, task.total),
+    };
+    match task.percent() {
+        Some(percent) => format!("{amount} ({percent}%)"),
+        None => amount,
+    }
+}
+
+fn compaction_json(Compaction { kind, table, done, total, unit }: &Compaction) -> Value {
+    json!({"kind": kind, "table": table, "done": done, "total": total, "unit": unit})
 }
 
 fn node_notes(node: &NodeReading) -> Vec<String> {
@@ -109,6 +125,14 @@ impl NodeReport {
         }
         if let Some(count) = node.compactions {
             row("compactions", format!("{count} pending"));
+        }
+        let running = node.running_compactions.as_deref().unwrap_or_default();
+        for task in running.iter().take(MAX_LISTED) {
+            let table = task.table.as_ref().map(|name| format!(" on {name}")).unwrap_or_default();
+            row("", format!("{}{table}: {}", task.kind, compaction_progress(task)));
+        }
+        if running.len() > MAX_LISTED {
+            row("", format!("--output json has {} more", running.len() - MAX_LISTED));
         }
         if let Some(stats) = &node.streams {
             row("mode", stats.mode.clone());
@@ -202,6 +226,8 @@ impl NodeReport {
         let steps = next_steps(node, &self.flags).into_iter();
         let steps = steps.map(|(text, command)| json!({"text": text, "command": command}));
         let stats = node.streams.as_ref();
+        let running = node.running_compactions.as_ref();
+        let running = running.map(|tasks| Vec::from_iter(tasks.iter().map(compaction_json)));
         json!({
             "node": node.name,
             "state": node.state(),
@@ -217,6 +243,7 @@ impl NodeReport {
             "disks": Vec::from_iter(disks),
             "snapshots": snapshots,
             "pending_compactions": node.compactions,
+            "running_compactions": running,
             "mode": stats.map(|stats| &stats.mode),
             "streams": stats.map(|stats| Vec::from_iter(stats.streams.iter().map(stream))),
             "cause": cause,

@@ -183,6 +183,12 @@ impl NodeReader {
         }
         if self.is_detailed && [NodeAnswer::Serving, NodeAnswer::NoClients].contains(&node.answer) {
             let compactions = self.cluster.measure(host, Gauge::Compactions).await;
+            if compactions.is_ok() {
+                match self.cluster.running_compactions(host).await {
+                    Ok(running) => node.running_compactions = running,
+                    Err(error) => node.notes.push(error.waiting_text()),
+                }
+            }
             let streams = self.cluster.net_stats(host).await;
             let errors = compactions.as_ref().err().into_iter().chain(streams.as_ref().err());
             node.notes.extend(errors.map(|error| error.waiting_text()));

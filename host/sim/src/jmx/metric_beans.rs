@@ -56,6 +56,16 @@ pub(super) fn of_pools(call: &CallContext<'_>) -> Vec<Bean> {
     beans
 }
 
+fn compaction_manager(call: &CallContext<'_>) -> Bean {
+    let keys =
+        ["compactionId", "taskType", "keyspace", "columnfamily", "completed", "total", "unit"];
+    let task = call.running_compaction().map(|row| {
+        Java::Map(keys.into_iter().map(String::from).zip(row.map(Java::text)).collect())
+    });
+    let attributes = vec![("Compactions", Java::List(Vec::from_iter(task)))];
+    ("org.apache.cassandra.db:type=CompactionManager".into(), attributes)
+}
+
 /// With a `scope`, only its beans are complete. A client reads each table with a call of its own.
 pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<Bean> {
     let is_wanted = |table: &str| scope.is_none_or(|wanted| wanted == table);
@@ -65,6 +75,7 @@ pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<B
     let tasks = Java::Map(vec![("orders".into(), Java::Int(state.pending_compactions as i32))]);
     let busy = Vec::from_iter((state.pending_compactions > 0).then(|| ("shop".into(), tasks)));
     beans.push(metric("Compaction", "PendingTasksByTableName", vec![("Value", Java::Map(busy))]));
+    beans.push(compaction_manager(call));
     beans.extend(of_pools(call));
     let mut add = |group: &str, name: &str, attributes| beans.push(metric(group, name, attributes));
     add("Storage", "Load", counter(call.member().load_bytes));

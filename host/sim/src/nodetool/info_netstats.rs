@@ -6,6 +6,22 @@ use crate::background_work::EMPTY_PLAN_ID;
 use crate::ring::node_membership::RingState;
 use crate::sim_spec::SimRelease;
 
+/// Lays out rows as Cassandra's `TableBuilder` does: every row is padded to all columns.
+fn padded_table(rows: &[Vec<&str>]) -> String {
+    let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
+    let pad = |row: &[&str], column: usize| {
+        let cells = rows.iter().filter_map(|other| other.get(column));
+        let width = cells.map(|cell| cell.len()).max().unwrap_or_default();
+        format!("{:width$}", row.get(column).unwrap_or(&""))
+    };
+    let mut out = String::new();
+    for row in rows {
+        let cells = Vec::from_iter((0..columns).map(|column| pad(row, column)));
+        let _ = writeln!(out, "{}", cells.join(" "));
+    }
+    out
+}
+
 impl CallContext<'_> {
     pub(crate) fn has_joined(&self) -> bool {
         let state = self.state().ring.state;
@@ -109,23 +125,43 @@ impl CallContext<'_> {
         out
     }
 
+    /// Returns the row of the one pending compaction that runs; `None` on an idle node.
+    pub(crate) fn running_compaction(&self) -> Option<[&'static str; 8]> {
+        let id = "5f0c1e40-c1a2-11f0-8d3b-7b1e6a4c9d20";
+        let row = [id, "Compaction", "shop", "orders", "262144", "1048576", "bytes", "25.00%"];
+        (self.state().pending_compactions > 0).then_some(row)
+    }
+
     pub(super) fn compactionstats(&self) -> String {
-        let pending = self.cluster.node(self.node).pending_compactions;
+        let pending = self.state().pending_compactions.to_string();
+        let head = [
+            "id",
+            "compaction type",
+            "keyspace",
+            "table",
+            "completed",
+            "total",
+            "unit",
+            "progress",
+        ];
+        let running = self.running_compaction().map(|row| [head, row].map(Vec::from));
+        let remaining = if self.compaction_throughput() == 0 { "n/a" } else { "0h00m00s" };
         if self.version() < SimRelease::V5_0_4 {
-            let per_table =
-                if pending > 0 { format!("- shop.orders: {pending}\n") } else { String::new() };
-            return format!("pending tasks: {pending}\n{per_table}\n");
+            let Some(running) = running else { return "pending tasks: 0\n\n".into() };
+            return format!(
+                "pending tasks: {pending}\n- shop.orders: {pending}\n\n{}\
+                 Active compaction remaining time : {remaining:>10}\n",
+                padded_table(&running)
+            );
         }
         let throughput = match self.compaction_throughput() {
             0 => "throttling disabled (0)".to_owned(),
             mb => format!("{mb}.0"),
         };
-        let mut rows: Vec<(String, String)> = vec![
-            ("concurrent compactors".to_owned(), "1".to_owned()),
-            ("pending tasks".to_owned(), pending.to_string()),
-        ];
-        if pending > 0 {
-            rows.push(("shop".to_owned(), format!("orders {pending}")));
+        let mut rows =
+            vec![vec!["concurrent compactors", "1"], vec!["pending tasks", pending.as_str()]];
+        if running.is_some() {
+            rows.push(vec!["shop", "orders", pending.as_str()]);
         }
         let rest = [
             ("compactions completed", "12"),
@@ -137,12 +173,11 @@ impl CallContext<'_> {
             ("mean rate", "311.64/hour"),
             ("compaction throughput (MiB/s)", throughput.as_str()),
         ];
-        rows.extend(rest.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        let name_width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
-        let value_width = rows.iter().map(|(_, value)| value.len()).max().unwrap_or_default();
-        rows.iter().fold(String::new(), |mut out, (name, value)| {
-            let _ = writeln!(out, "{name:name_width$} {value:value_width$}");
-            out
-        })
+        rows.extend(rest.map(|(name, value)| vec![name, value]));
+        if let Some(running) = running {
+            rows.extend(running);
+            rows.push(vec!["active compaction remaining time", remaining]);
+        }
+        padded_table(&rows)
     }
 }

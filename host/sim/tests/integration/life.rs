@@ -271,7 +271,7 @@ async fn settings_and_faults_show_in_the_outputs() {
         node.run("nodetool compactionstats")
             .await
             .text()
-            .contains("pending tasks                    7")
+            .contains("pending tasks                        7")
     );
     sim.stop().await.unwrap();
 }

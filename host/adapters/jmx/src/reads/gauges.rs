@@ -9,10 +9,14 @@ use crate::{
     rmi::{ReadError, Request},
     value::JavaValue,
 };
-use quorate_ring::{Address, ThreadPools, parse::StreamOperation};
+use quorate_ring::{
+    Address, ThreadPools,
+    parse::{Compaction, StreamOperation},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 const COMPACTION: &str = "org.apache.cassandra.metrics:type=Compaction";
+const COMPACTION_MANAGER: &str = "org.apache.cassandra.db:type=CompactionManager";
 const ACTIVE_TASKS: &str = "org.apache.cassandra.metrics:type=ThreadPools,name=ActiveTasks,*";
 const HINTS_SERVICE: &str = "org.apache.cassandra.hints:type=HintsService";
 
@@ -27,6 +31,23 @@ pub(crate) async fn compactions(node: &NodeBeans) -> ReadResult<u64> {
     let bean = format!("{COMPACTION},name=PendingTasksByTableName");
     let keyspaces = node.attribute(&bean, "Value").await?;
     keyspaces.convert(|all| total(all.as_map()?.iter().map(|(_, tables)| of_keyspace(tables))))
+}
+
+pub(crate) async fn running_compactions(node: &NodeBeans) -> ReadResult<Vec<Compaction>> {
+    let tasks = node.attribute(COMPACTION_MANAGER, "Compactions").await?;
+    tasks.convert(|tasks| list_of(tasks, compaction))
+}
+
+/// Converts the result of Cassandra's `CompactionInfo.asMap`. Its keyspace and table can be null.
+fn compaction(task: &JavaValue) -> Option<Compaction> {
+    let text = |key: &str| {
+        let value = task.get(key)?;
+        if matches!(value, JavaValue::Null) { Some(String::new()) } else { printable(value) }
+    };
+    let [kind, keyspace, table, done, total, unit] =
+        ["taskType", "keyspace", "columnfamily", "completed", "total", "unit"].map(text);
+    let texts = [kind?, keyspace?, table?, done?, total?, unit?];
+    Compaction::from_texts(texts.each_ref().map(String::as_str))
 }
 
 pub(crate) async fn repairs(node: &NodeBeans) -> ReadResult<u64> {

@@ -15,8 +15,10 @@ use crate::{
 use maud::{Markup, html};
 use quorate_contract::{CommandRole, FieldContent, Purpose};
 use quorate_fleet::{Refusal, Role};
-use quorate_ring::parse::NetStats;
-use quorate_views::{DiskUse, NodeReading, NodeReport, bytes_text, counted, duration};
+use quorate_ring::parse::{Compaction, NetStats};
+use quorate_views::{
+    DiskUse, NodeReading, NodeReport, bytes_text, compaction_progress, counted, duration,
+};
 use serde_json::Value;
 
 /// The used share from which a disk has a warning, and from which it is nearly full.
@@ -45,6 +47,7 @@ pub(super) async fn render(
         (card("reading", "Cassandra", reading_age(&reading, now), summary))
         @if let Some(found) = found {
             @if !found.disks.is_empty() { (disks(&found.disks)) }
+            @if let Some(tasks) = &found.running_compactions { (compactions(tasks)) }
             .columns #columns {
                 @if let Some(stats) = &found.streams { (streams(stats)) }
                 (snapshots(found))
@@ -170,6 +173,26 @@ fn disks(disks: &[DiskUse]) -> Markup {
     card("disks", "Disks", "", table(&["Mount", "Full", "Used", "Free", "Holds"], rows))
 }
 
+fn compactions(tasks: &[Compaction]) -> Markup {
+    let rows = html! {
+        @for task in tasks {
+            tr {
+                td.mono { (task.table.as_deref().unwrap_or("-")) }
+                td { (task.kind) }
+                td.progress {
+                    (bar(&[(Tone::Busy, task.percent().unwrap_or(0) as usize)], 100))
+                    (compaction_progress(task))
+                }
+            }
+        }
+    };
+    let body = match tasks.is_empty() {
+        true => html! { p.body.muted { "No compaction is running." } },
+        false => table(&["Table", "Kind", "Progress"], rows),
+    };
+    card("compactions", "Running compactions", "", body)
+}
+
 fn streams(stats: &NetStats) -> Markup {
     let rows = html! {
         @for plan in stats.streams.iter().take(MAX_STREAMS) {
@@ -222,6 +245,15 @@ mod tests {
             assert!(page.contains(part), "{part}: {page}");
         }
         assert_eq!(page.matches("<b>?</b>").count(), 4);
+    }
+
+    #[test]
+    fn compaction_has_table_kind_and_progress() {
+        let task = Compaction::from_texts(["Key cache save", "system", "<a>", "1", "4", "keys"]);
+        let page = compactions(task.as_slice()).0;
+        for part in ["system.&lt;a&gt;", "Key cache save", "1 of 4 keys (25%)"] {
+            assert!(page.contains(part), "{part}: {page}");
+        }
     }
 
     #[test]
