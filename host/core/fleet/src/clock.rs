@@ -80,10 +80,13 @@ impl ClockHistory {
         self.latest = self.latest.max(at);
     }
 
-    pub(crate) fn note_start(&mut self, at: u64) {
-        if self.latest > 0 {
-            self.note_gap(ClockJump { from: self.latest, to: at });
-        }
+    /// Returns the time since the last record, if it is as long as a jump.
+    pub(crate) fn note_start(&mut self, at: u64) -> Option<ClockJump> {
+        let gap = ClockJump { from: self.latest, to: at };
+        (gap.from > 0 && gap.to > gap.from + MAX_STEP_MS).then(|| {
+            self.note_gap(gap);
+            gap
+        })
     }
 
     pub(crate) fn note_jump(&mut self, jump: ClockJump) {

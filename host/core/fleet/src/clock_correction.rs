@@ -19,13 +19,36 @@ fn correct_schedule(schedule: &mut Schedule, jump: ClockJump, earlier: Option<Cl
 }
 
 impl Fleet {
-    /// Ends a suspension. One that has run out long ago is kept, so that a correction renews it.
+    /// Gives their remaining time back to the suspensions that ran out before a server's start.
+    /// That gap is either downtime or a clock that is ahead.
+    pub(crate) fn extend_lapsed_suspensions(&mut self, gap: ClockJump) {
+        for (name, cluster) in &mut self.clusters {
+            if let Some(suspension) = &mut cluster.suspension
+                && (gap.from + 1..gap.to - CLOCK_TOLERANCE_MS).contains(&suspension.until)
+            {
+                self.lapsed_suspensions.entry(name.clone()).or_insert_with(|| suspension.clone());
+                suspension.since = gap.shift(suspension.since);
+                suspension.until = gap.shift(suspension.until);
+            }
+        }
+    }
+
+    /// Returns the clusters that are still suspended only because the clock may be ahead.
+    pub fn clusters_with_extended_suspension(&self) -> Vec<&str> {
+        let lapsed = self.lapsed_suspensions.keys().filter_map(|name| self.clusters.get(name));
+        let extended = lapsed.filter(|cluster| cluster.suspension.is_some());
+        extended.map(|cluster| cluster.name.as_str()).collect()
+    }
+
+    /// Ends a suspension. One that has run out unseen is kept, so that a correction renews it.
     pub(crate) fn end_suspension(&mut self, name: &str, at: u64) {
         let ended = self.clusters.get_mut(name).and_then(|cluster| cluster.suspension.take());
-        match ended.filter(|ended| ended.until < at.saturating_sub(CLOCK_TOLERANCE_MS)) {
-            Some(lapsed) => self.lapsed_suspensions.insert(name.into(), lapsed),
-            None => self.lapsed_suspensions.remove(name),
-        };
+        let Some(ended) = ended else { return };
+        if at < ended.until {
+            self.lapsed_suspensions.remove(name);
+        } else if ended.until + CLOCK_TOLERANCE_MS < at {
+            self.lapsed_suspensions.entry(name.into()).or_insert(ended);
+        }
     }
 
     pub(crate) fn correct_times(&mut self, jump: ClockJump) {
@@ -48,8 +71,8 @@ impl Fleet {
                 suspension.until = jump.shift(suspension.until);
             }
             let lapsed = self.lapsed_suspensions.get(&cluster.name);
-            if let Some(lapsed) = lapsed.filter(|old| (old.since..old.until).contains(&now)) {
-                cluster.suspension.get_or_insert_with(|| lapsed.clone());
+            if lapsed.is_some_and(|old| (old.since..old.until).contains(&now)) {
+                cluster.suspension = self.lapsed_suspensions.remove(&cluster.name);
             }
             cluster.health.values_mut().for_each(|health| clamp(&mut health.since));
             cluster.check_alarms.iter_mut().for_each(|alarm| clamp(&mut alarm.reported_at));

@@ -275,6 +275,7 @@ impl Fleet {
                 });
             }
             Record::Suspended { cluster, suspension } => {
+                self.lapsed_suspensions.remove(cluster);
                 self.change_cluster(cluster, |it| it.suspension = Some(suspension.clone()));
             }
             Record::SuspensionEnded { cluster } => self.end_suspension(cluster, at),
@@ -312,7 +313,9 @@ impl Fleet {
             Record::ServerStarted { server, home, .. } => {
                 self.started_at = at;
                 self.first_started_at.get_or_insert(at);
-                self.clock.note_start(at);
+                if let Some(gap) = self.clock.note_start(at) {
+                    self.extend_lapsed_suspensions(gap);
+                }
                 self.drained.retain(|name| Some(name) != server.as_ref());
                 self.homes.extend(home.clone());
             }

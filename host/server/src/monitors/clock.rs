@@ -40,7 +40,9 @@ pub(crate) async fn run(state: Arc<State>) {
         crate::supervisor::begin_round(INTERVAL);
         // A database that fails has its own alarm, and the next round tries again.
         let _ = follow_source(&state, &mut doubt).await;
-        state.set_alarm(AlarmKind::Clock, alarm_text(&state, doubt));
+        let texts = [alarm_text(&state, doubt), extended_suspensions_text(&state)];
+        let text = texts.into_iter().flatten().reduce(|first, next| format!("{first}; {next}"));
+        state.set_alarm(AlarmKind::Clock, text);
         tokio::time::sleep(INTERVAL).await;
     }
 }
@@ -83,6 +85,16 @@ async fn follow_source(state: &Arc<State>, doubt: &mut Option<Doubt>) -> Result<
     }
     // Each server sets its time when it applies the record, so only the first one writes it.
     state.record(move |fleet, expected| jump_records(fleet, Some(expected), now(), lasted_ms)).await
+}
+
+fn extended_suspensions_text(state: &State) -> Option<String> {
+    let clusters = state.fleet().clusters_with_extended_suspension().join(", ");
+    (!clusters.is_empty()).then(|| {
+        format!(
+            "the server was down or its clock is ahead, so it has extended the suspension of \
+             {clusters}; if the time is right, run `quorate suspend -c CLUSTER --end`"
+        )
+    })
 }
 
 fn alarm_text(state: &State, doubt: Option<Doubt>) -> Option<String> {

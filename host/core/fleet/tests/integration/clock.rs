@@ -97,8 +97,8 @@ fn retry_does_not_wait_for_the_wrong_date() {
     assert_eq!(fleet.schedules["s"].last_success, Some(START));
 }
 
-#[test]
-fn suspension_keeps_its_remaining_time() {
+/// Returns a fleet whose cluster `a` is suspended for a day.
+fn suspended() -> Fleet {
     let mut fleet = fleet_of(&["a"]);
     let suspension = Suspension {
         reason: String::new(),
@@ -109,7 +109,16 @@ fn suspension_keeps_its_remaining_time() {
         let_finish: false,
     };
     fleet.apply(&Record::Suspended { cluster: "a".into(), suspension }, START);
-    let until = |fleet: &Fleet| fleet.clusters["a"].suspension.as_ref().unwrap().until;
+    fleet
+}
+
+fn until(fleet: &Fleet) -> u64 {
+    fleet.clusters["a"].suspension.as_ref().unwrap().until
+}
+
+#[test]
+fn suspension_keeps_its_remaining_time() {
+    let mut fleet = suspended();
     jump(&mut fleet, START, AHEAD);
     assert_eq!(until(&fleet), AHEAD + DAY);
     jump(&mut fleet, AHEAD, START);
@@ -117,17 +126,35 @@ fn suspension_keeps_its_remaining_time() {
     jump(&mut fleet, START, START - 300 * DAY);
     restart(&mut fleet, START + HOUR);
     assert_eq!(until(&fleet), START + DAY);
+}
 
-    let start_ahead = |fleet: &mut Fleet| {
+#[test]
+fn start_with_clock_ahead_extends_a_suspension() {
+    let mut fleet = suspended();
+    let start_ahead = |fleet: &mut Fleet, runs_ms: u64| {
         restart(fleet, AHEAD);
-        commit(fleet, AHEAD, |fleet| fleet.tick(AHEAD, &LIMITS));
-        assert_eq!(fleet.clusters["a"].suspension, None);
-        jump(fleet, AHEAD, START + 2 * HOUR);
+        commit(fleet, AHEAD + runs_ms, |fleet| fleet.tick(AHEAD + runs_ms, &LIMITS));
     };
-    start_ahead(&mut fleet);
+    restart(&mut fleet, START + 2 * HOUR);
     assert_eq!(until(&fleet), START + DAY);
-    fleet.apply(&Record::SuspensionEnded { cluster: "a".into() }, START + 2 * HOUR);
-    start_ahead(&mut fleet);
+    start_ahead(&mut fleet, 0);
+    assert_eq!(until(&fleet), AHEAD + 22 * HOUR);
+    assert_eq!(fleet.clusters_with_extended_suspension(), ["a"]);
+    jump(&mut fleet, AHEAD, START + 3 * HOUR);
+    assert_eq!(until(&fleet), START + DAY);
+    assert!(fleet.clusters_with_extended_suspension().is_empty());
+
+    let mut fleet = suspended();
+    start_ahead(&mut fleet, DAY);
+    assert_eq!(fleet.clusters["a"].suspension, None);
+    assert!(fleet.clusters_with_extended_suspension().is_empty());
+    jump(&mut fleet, AHEAD + DAY, START + HOUR);
+    assert_eq!(until(&fleet), START + DAY);
+
+    let mut fleet = suspended();
+    start_ahead(&mut fleet, 0);
+    fleet.apply(&Record::SuspensionEnded { cluster: "a".into() }, AHEAD);
+    jump(&mut fleet, AHEAD, START + HOUR);
     assert_eq!(fleet.clusters["a"].suspension, None, "an operator has ended it");
 }
 
