@@ -74,27 +74,58 @@ pub(crate) fn directory(secrets: &Path) -> Result<String, String> {
     Ok(PasswordKey::read(secrets)?.directory())
 }
 
-/// Writes the secret of this name, if it is a derived password and is missing.
+/// Writes the secret of this name, if it is a derived password and is missing. Refuses one that
+/// was edited, because a standby or a restored server would derive the old value.
 pub(super) fn provide(secrets: &Path, name: &str) -> Result<(), String> {
     let is_derived = |(directory, tag): &(&str, &str)| {
         directory.starts_with(DIRECTORY_PREFIX) && quorate_spec::check_job_id(tag).is_ok()
     };
     let Some((directory, tag)) = name.split_once('/').filter(is_derived) else { return Ok(()) };
-    if secrets.join(name).exists() {
-        return Ok(());
+    let password = PasswordKey::read(secrets).and_then(|key| {
+        if key.directory() != directory {
+            let path = secrets.join(KEY_FILE);
+            return Err(format!("{} is not the key that made this password", path.display()));
+        }
+        Ok(format!("{:.32}", key.sign(name)))
+    });
+    let path = secrets.join(name);
+    if !path.exists() {
+        return write_new(&secrets.join(directory), tag, &password?).map_err(|error| {
+            format!("cannot write the password into {}: {error}", secrets.display())
+        });
     }
-    let key = PasswordKey::read(secrets)?;
-    if key.directory() != directory {
-        let path = secrets.join(KEY_FILE);
-        return Err(format!("{} is not the key that made this password", path.display()));
+    // After a change of the key, the file is the only source.
+    let Ok(password) = password else { return Ok(()) };
+    match fs::read(&path) {
+        Ok(stored) if stored.trim_ascii_end() == password.as_bytes() => Ok(()),
+        Ok(_) => Err(format!(
+            "{} was edited, but a standby or a restored server would derive the old password; \
+             copy it to secrets/FILE on all servers, and run \
+             `quorate cluster set CLUSTER --cql-password-from file:FILE`",
+            path.display()
+        )),
+        Err(error) => Err(format!("cannot read {}: {error}", path.display())),
     }
-    write_new(&secrets.join(directory), tag, &format!("{:.32}", key.sign(name)))
-        .map_err(|error| format!("cannot write the password into {}: {error}", secrets.display()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn edited_password_is_refused_while_its_key_exists() {
+        let home = tempfile::tempdir().unwrap();
+        let secrets = home.path();
+        create_key(secrets).unwrap();
+        let name = format!("{}/a", directory(secrets).unwrap());
+        provide(secrets, &name).unwrap();
+        assert_eq!(provide(secrets, &name), Ok(()));
+        fs::write(secrets.join(&name), "hunter2\n").unwrap();
+        let error = provide(secrets, &name).unwrap_err();
+        assert!(error.contains("was edited") && !error.contains("hunter2"), "{error}");
+        fs::write(secrets.join(KEY_FILE), "0f".repeat(32)).unwrap();
+        assert_eq!(provide(secrets, &name), Ok(()));
+    }
 
     #[test]
     fn only_the_same_key_gives_the_password_again() {
