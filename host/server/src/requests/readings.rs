@@ -15,6 +15,7 @@ use quorate_views::{NodeLog, NodeReport};
 use std::{cmp::Reverse, sync::Arc, time::Duration};
 
 const NODE_PAUSE: Duration = Duration::from_secs(30);
+const PAUSE_PER_RING_NODE: Duration = Duration::from_millis(100);
 const COMMANDS_PAUSE: Duration = Duration::from_secs(60);
 /// A cloud store charges for each request.
 const STORE_PAUSE: Duration = Duration::from_secs(300);
@@ -24,6 +25,21 @@ const LOG_LINES: u64 = 200;
 /// Returns a key that changes with the cluster's settings.
 fn key(cluster: &Cluster, subject: &str) -> (String, String) {
     (cluster.name.clone(), format!("{} {subject}", cluster.version))
+}
+
+/// Returns the pause between two reads of a node. Each needs the current ring, for the diagnosis
+/// and the load. The pause grows with the ring, so that the cost per minute does not.
+fn node_pause(ring_size: usize) -> Duration {
+    NODE_PAUSE.max(PAUSE_PER_RING_NODE * u32::try_from(ring_size).unwrap_or(u32::MAX))
+}
+
+/// Returns the key and the pause for a subject on a node. If the pause is long, the key changes
+/// with the node's health, so that a page does not wait minutes for the cause of an outage.
+fn node_key(cluster: &Cluster, address: &str, subject: &str) -> ((String, String), Duration) {
+    let pause = node_pause(cluster.nodes.len());
+    let health = cluster.health.get(address).filter(|_| pause > NODE_PAUSE);
+    let changed_at = health.map_or(0, |health| health.since);
+    (key(cluster, &format!("{address} {changed_at} {subject}")), pause)
 }
 
 fn client(state: &Arc<State>, cluster: &Cluster) -> Result<ServerClient, Problem> {
@@ -69,7 +85,8 @@ pub(crate) fn node(
     cluster: &Cluster,
     address: &str,
 ) -> SharedRead<Arc<NodeReport>> {
-    state.live.node_reports.get(key(cluster, address), NODE_PAUSE, state.now(), || {
+    let (key, pause) = node_key(cluster, address, "");
+    state.live.node_reports.get(key, pause, state.now(), || {
         let (state, cluster, address) = (state.clone(), cluster.clone(), address.to_owned());
         Box::pin(async move {
             let survey = survey(&state, &cluster, address).await?;
@@ -86,8 +103,8 @@ pub(crate) fn node_log(
     address: &str,
     only_warnings: bool,
 ) -> SharedRead<Arc<NodeLog>> {
-    let key = key(cluster, &format!("{address} {only_warnings}"));
-    state.live.node_logs.get(key, NODE_PAUSE, state.now(), || {
+    let (key, pause) = node_key(cluster, address, if only_warnings { "warnings" } else { "all" });
+    state.live.node_logs.get(key, pause, state.now(), || {
         let (state, cluster, address) = (state.clone(), cluster.clone(), address.to_owned());
         Box::pin(async move {
             let request = LogRequest { lines: LOG_LINES, only_warnings, after: None };
@@ -194,4 +211,13 @@ async fn list_on(
     })?;
     backups.sort_by_key(|backup| Reverse(backup.created_ms));
     Ok(Arc::new(BackupList { stores: JobStores::of(&preview.created), backups }))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn node_pause_grows_with_a_large_ring() {
+        let seconds = [0, 3, 300, 600, 3000].map(|size| super::node_pause(size).as_secs());
+        assert_eq!(seconds, [30, 30, 30, 60, 300]);
+    }
 }
