@@ -13,9 +13,10 @@ use crate::{
 use quorate_contract::{ArgumentRole, ClusterChange, Manifest};
 use quorate_spec::{
     ClusterSpec, CommandRoles, FlagSpellings, PROTECT_SETTING, STORE_KEY_SETTING, SettingValue,
-    WINDOW_SETTINGS, check_cluster_name,
+    WINDOW_SETTINGS, check_cluster_name, store_urls,
 };
 
+const STORE: &str = "store";
 const CQL_USER: &str = "cql-username";
 const CQL_PASSWORD: &str = "cql-password-from";
 const LOGIN_SETTINGS: [&str; 4] = [CQL_USER, CQL_PASSWORD, "cql-password-file", "cqlshrc"];
@@ -65,6 +66,14 @@ pub fn check_plain_values(request: &TaskRequest, command: &Manifest) -> Result<(
 
 fn secret_file(spec: &ClusterSpec, key: &str) -> Option<String> {
     Some(spec.texts(key).pop()?.strip_prefix("file:")?.to_owned())
+}
+
+/// Returns the part of a store that only a template's clusters use. An operator chooses their
+/// names, and a name opens all backups of that name in a store.
+fn store_of_template(store: &str, template: &str) -> String {
+    // No cluster has this directory: there, two hexadecimal digits follow each dot.
+    let below = |entry: &str| format!("{}/by.template/{template}", entry.trim_end_matches('/'));
+    Vec::from_iter(store.splitn(store_urls(store).len(), ',').map(below)).join(",")
 }
 
 /// A new cluster while its settings are put together.
@@ -139,17 +148,37 @@ impl Draft<'_> {
     }
 
     /// Reads the backup from the source's store. The backup has the source's roles.
-    fn restore_from(&mut self, source: &Cluster) {
+    fn restore_from(&mut self, source: &Cluster) -> Result<(), Refusal> {
+        // In any other store, backups with the source's name may be another team's.
+        let store = source.spec.texts(STORE).pop().ok_or_else(|| {
+            let flag = self.roles.flag(ArgumentRole::SourceCluster);
+            let hint = format!(
+                "ask an admin to save its store, or to save the store and {flag} in a template"
+            );
+            Refusal::invalid(&flag, format!("cluster {} has no saved store", source.name))
+                .with_hint(hint)
+        })?;
         self.set(ArgumentRole::SourceCluster, source.cassandra_name.clone());
-        if let store @ Some(_) = source.spec.texts("store").pop() {
-            self.set(ArgumentRole::Store, store);
-            self.set_secret(ArgumentRole::StoreKey, secret_file(&source.spec, STORE_KEY_SETTING));
-        }
+        self.set(ArgumentRole::Store, Some(store));
+        self.set_secret(ArgumentRole::StoreKey, secret_file(&source.spec, STORE_KEY_SETTING));
         for key in LOGIN_SETTINGS {
             self.spec.settings.remove(key);
             let value = source.spec.settings.get(key);
             self.spec.settings.extend(value.map(|value| (key.into(), value.clone())));
         }
+        Ok(())
+    }
+
+    /// Reads the backup of an admin's source from the whole store, not from the template's part.
+    fn restore_from_saved_source(&mut self) {
+        let uses_setting = |role, key: &str| self.saved(role) == self.spec.settings.get(key);
+        if !uses_setting(ArgumentRole::Store, STORE) {
+            return;
+        }
+        let key = secret_file(&self.spec, STORE_KEY_SETTING)
+            .filter(|_| uses_setting(ArgumentRole::StoreKey, STORE_KEY_SETTING));
+        self.set(ArgumentRole::Store, self.spec.texts(STORE).pop());
+        self.set_secret(ArgumentRole::StoreKey, key);
     }
 }
 
@@ -220,9 +249,15 @@ impl Fleet {
             draft.restore_from(found.ok_or_else(|| {
                 let hint = format!("name the backup's cluster with {}", roles.flag(role));
                 Refusal::not_found("unknown-cluster", &source, "").with_hint(hint)
-            })?);
+            })?)?;
+        } else if draft.saved(role).is_some() {
+            draft.restore_from_saved_source();
         }
         let Draft { mut spec, mut creation, .. } = draft;
+        if let Some(store) = spec.texts(STORE).pop() {
+            let own = store_of_template(&store, &template.name);
+            spec.settings.insert(STORE.into(), SettingValue::Text(own));
+        }
         // These protect clients, of which there are none yet.
         for key in WINDOW_SETTINGS.into_iter().chain([PROTECT_SETTING]) {
             creation.later_settings.extend(spec.settings.remove_entry(key));

@@ -103,7 +103,7 @@ fn cluster_gets_login_and_protection_when_ready() {
     assert_eq!((cluster.life.state(), cluster.nodes.len()), ("ready", 1));
     let expected = json!({
         "provider": "cloud", "provider-tag": "new-0000000000000007", "protect": true,
-        "store": "s3://new", "seed-host": ["10.0.0.1"], "cql-username": "admin",
+        "store": "s3://new/by.template/a", "seed-host": ["10.0.0.1"], "cql-username": "admin",
         "cql-password-from": "file:made/new-0000000000000007",
     });
     assert_eq!(json!(cluster.spec.settings), expected);
@@ -194,9 +194,40 @@ fn restore_reads_only_sources_in_scope() {
         let expected = json!({ "x-from-cluster": "ring-a", "x-store": "s3://old" });
         assert_eq!(json!(creation.arguments), expected);
         assert_eq!(json!(creation.secrets), json!({ "x-encrypt-key-from": "key" }));
-        assert_eq!(cluster.spec.texts("store"), ["s3://new"]);
+        assert_eq!(cluster.spec.texts("store"), ["s3://new/by.template/a"]);
         assert_eq!(cluster.spec.texts("cql-username"), ["old"]);
     }
+}
+
+#[test]
+fn chosen_name_opens_no_backups_outside_the_template() {
+    let mut fleet = two_teams();
+    for (store, expected) in [
+        ("s3://x/a,b/", "s3://x/a,b/by.template/a"),
+        ("eu=s3://x,us=vault:y", "eu=s3://x/by.template/a,us=vault:y/by.template/a"),
+    ] {
+        let template = &mut fleet.templates.get_mut("a").unwrap().spec;
+        template.settings.insert("store".into(), from_json(json!(store)));
+        let new = new_cluster("create", json!({ "x-name": "foreign" }));
+        assert_eq!(fleet.draft_cluster(&ann(), &new).unwrap().spec.texts("store"), [expected]);
+    }
+    fleet.clusters.get_mut("a").unwrap().spec.settings.clear();
+    let new = new_cluster("restore-cluster", json!({ "x-name": "n", "x-from-cluster": "a" }));
+    assert!(fleet.draft_cluster(&ann(), &new).unwrap_err().message.contains("no saved store"));
+}
+
+#[test]
+fn source_saved_by_an_admin_is_in_the_whole_store() {
+    let (mut fleet, new) = (two_teams(), new_cluster("restore-cluster", json!({ "x-name": "n" })));
+    let template = &mut fleet.templates.get_mut("a").unwrap().spec;
+    template.settings.insert("encrypt-key-from".into(), from_json(json!("file:key")));
+    let saved = from_json(json!({ "x-from-cluster": "foreign" }));
+    template.arguments.insert(new.command.name.clone(), saved);
+    let cluster = fleet.draft_cluster(&ann(), &new).unwrap();
+    assert_eq!(cluster.spec.texts("store"), ["s3://new/by.template/a"]);
+    let creation = cluster.life.creation.unwrap();
+    assert_eq!(json!(creation.arguments), json!({ "x-store": "s3://new" }));
+    assert_eq!(json!(creation.secrets), json!({ "x-encrypt-key-from": "key" }));
 }
 
 #[test]
