@@ -131,9 +131,9 @@ def test_server_is_upgraded_wiped_and_restored(old: Release, new: Release, mock:
         assert "Failed with result" not in machine.log()
 
 
-@pytest.mark.parametrize("was_queued", [False, True])
+@pytest.mark.parametrize(("was_queued", "cancels"), [(False, False), (True, False), (True, True)])
 def test_server_goes_back_to_the_old_release(
-    old: Release, new: Release, mock: MockClusters, directory: Path, was_queued: bool
+    old: Release, new: Release, mock: MockClusters, directory: Path, was_queued: bool, cancels: bool
 ) -> None:
     cluster = mock.clusters[0]
     line = f"{run_line(cluster, 'meanwhile')} --detach"
@@ -141,7 +141,7 @@ def test_server_goes_back_to_the_old_release(
         machine.set_up()
         quorate = CommandLine(old, directory, machine.login)
         start(machine, old, mock)
-        quorate(f"suspend -c {cluster.name} --for 1h --reason upgrade")
+        quorate(backup_step("--reason upgrade").removeprefix("quorate ").replace("CLUSTER", cluster.name))
         queued = was_queued and quorate(line)
         machine.install(new)
         machine.type("systemctl restart quorate")
@@ -159,13 +159,15 @@ def test_server_goes_back_to_the_old_release(
         machine.type(f"cd {HOME}; mv {migrated} /root; mv {copy} server/server.db; systemctl start quorate")
         machine.wait_until_serving()
         lost.request("GET", "tasks").expect(401)
+        if cancels:
+            quorate(f"cancel {task}")
         quorate(f"suspend -c {cluster.name} --end")
-        if was_queued:
+        if was_queued and not cancels:
             # The old server cannot read that task's job, and must not run it again.
             wait_for("the refusal", lambda: f"task {task} cannot continue yet: the journal has format" in machine.log())
             assert ran(cluster) == [["meanwhile"]] * 3
         else:
             quorate(run_line(cluster, "back"), "all 3 nodes done")
             assert ran(cluster) == [["meanwhile", "back"]] * 3
-            assert task not in quorate("jobs", "done")
+            assert (task in quorate("jobs", "done")) == was_queued
         quorate("audit verify")
