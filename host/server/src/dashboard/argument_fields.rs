@@ -7,11 +7,11 @@ use super::{
 use maud::{Markup, html};
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, FieldContent, FormField, Manifest};
 use quorate_fleet::{Cluster, Token, needs_shell, takes_file};
-use quorate_spec::{CommandRoles, KEYSPACE_OR_TABLE, excludes_tables, takes_tables};
+use quorate_spec::{ClusterSpec, CommandRoles, KEYSPACE_OR_TABLE, excludes_tables, takes_tables};
 use serde_json::json;
 
 /// The labels of arguments for which the manifest has none.
-const ROLE_LABELS: [(ArgumentRole, &str); 9] = [
+const ROLE_LABELS: [(ArgumentRole, &str); 15] = [
     (ArgumentRole::Service, "Service command"),
     (ArgumentRole::ConfDir, "Configuration directory"),
     (ArgumentRole::Store, "Backup store"),
@@ -21,6 +21,12 @@ const ROLE_LABELS: [(ArgumentRole, &str); 9] = [
     (ArgumentRole::AcceptFewerReplicas, "Keyspaces that may have fewer replicas"),
     (ArgumentRole::Settings, "Settings of cassandra.yaml"),
     (ArgumentRole::JsonOutput, "Print JSON"),
+    (ArgumentRole::SavedName, "Name"),
+    (ArgumentRole::Confirmation, "Type the cluster's name"),
+    (ArgumentRole::NewMachines, "Machines"),
+    (ArgumentRole::SourceCluster, "Cluster of the backup"),
+    (ArgumentRole::DeletesMachines, "Delete the machines"),
+    (ArgumentRole::PurgesData, "Remove the data"),
 ];
 
 /// The roles of arguments that few jobs give.
@@ -147,17 +153,21 @@ fn conditions(
 }
 
 /// Returns the value that applies to an empty field: the cluster's, or else the manifest's.
-fn default_of(
-    cluster: &Cluster,
+pub(super) fn default_of(
+    cluster: &ClusterSpec,
     command: &Manifest,
     roles: &CommandRoles,
     argument: &Argument,
 ) -> String {
-    let saved = cluster.spec.saved_argument(&command.name, roles, &argument.name);
-    saved.map(|value| value.texts().join(" ")).or(argument.default.clone()).unwrap_or_default()
+    let saved = cluster.saved_argument(&command.name, roles, &argument.name);
+    let separator = if argument.repeated { "\n" } else { " " };
+    saved
+        .map(|value| value.texts().join(separator))
+        .or(argument.default.clone())
+        .unwrap_or_default()
 }
 
-fn argument_field(
+pub(super) fn argument_field(
     (command, roles): (&Manifest, &CommandRoles),
     argument: &Argument,
     default: &str,
@@ -231,7 +241,7 @@ pub(super) fn render_arguments(
     form: &Fields,
 ) -> Markup {
     let roles = &CommandRoles::of(command);
-    let default = |argument: &Argument| default_of(cluster, command, roles, argument);
+    let default = |argument: &Argument| default_of(&cluster.spec, command, roles, argument);
     let is_set = |argument: &&Argument| form.is_set(&field_name(argument));
     // An earlier job or the cluster may have a value for a hidden field.
     let is_shown = |argument: &&Argument| {

@@ -1,6 +1,7 @@
 //! The pages that create a cluster from a template and delete a cluster, with their requests.
 use crate::{
     dashboard::{
+        argument_fields::{argument_field, default_of},
         command_form::{PlannedRequest, read_request},
         fields::{Fields, path, query_string},
         page::{Page, PageContext},
@@ -12,7 +13,7 @@ use crate::{
 };
 use maud::{Markup, html};
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
-use quorate_fleet::{Cluster, Fleet, Refusal, Template};
+use quorate_fleet::{Cluster, Fleet, Refusal, Template, Token};
 use quorate_rest::{NewCluster, NewTask, Report, Tasks};
 use quorate_spec::{ClusterSpec, CommandRoles};
 use quorate_views::counted;
@@ -20,14 +21,14 @@ use std::collections::BTreeSet;
 
 const NEW_CLUSTER: &str = "/new-cluster";
 
-/// The labels of the arguments with these roles, in the order of their fields.
-const LABELS: [(ArgumentRole, &str); 6] = [
-    (ArgumentRole::SavedName, "Name"),
-    (ArgumentRole::Confirmation, "Type the cluster's name"),
-    (ArgumentRole::NewMachines, "Machines"),
-    (ArgumentRole::SourceCluster, "Cluster of the backup"),
-    (ArgumentRole::DeletesMachines, "Delete the machines"),
-    (ArgumentRole::PurgesData, "Remove the data"),
+/// The roles of the first fields, in their order.
+const FIRST_ROLES: [ArgumentRole; 6] = [
+    ArgumentRole::SavedName,
+    ArgumentRole::Confirmation,
+    ArgumentRole::NewMachines,
+    ArgumentRole::SourceCluster,
+    ArgumentRole::DeletesMachines,
+    ArgumentRole::PurgesData,
 ];
 
 /// Returns the commands with this effect that the user may run. There is at least one.
@@ -53,7 +54,7 @@ async fn chosen_command(context: &PageContext, change: ClusterChange) -> Result<
 fn fields(context: &PageContext, saved: &ClusterSpec, command: &Manifest, form: &Fields) -> Markup {
     let roles = CommandRoles::of(command);
     let has = |own: &Argument, role| roles.argument_has(&own.name, role);
-    let place = |own: &Argument| LABELS.iter().position(|(role, _)| has(own, *role));
+    let place = |own: &Argument| FIRST_ROLES.iter().position(|role| has(own, *role));
     let is_plain = |own: &Argument| {
         matches!(own.kind, ArgumentKind::Flag | ArgumentKind::Integer | ArgumentKind::Duration)
             || has(own, ArgumentRole::Identifier)
@@ -61,44 +62,28 @@ fn fields(context: &PageContext, saved: &ClusterSpec, command: &Manifest, form: 
     };
     let is_shown = |own: &&Argument| !own.hidden && (is_plain(own) || place(own).is_some());
     let mut shown = Vec::from_iter(command.arguments.iter().filter(is_shown));
-    shown.sort_by_key(|own| (place(own).unwrap_or(LABELS.len()), !own.required));
+    shown.sort_by_key(|own| (place(own).unwrap_or(FIRST_ROLES.len()), !own.required));
+    // None of these fields needs the right to a shell, so none gets a note about it.
+    let rights = Token { allow_shell: true, ..context.rights.clone() };
     let field = |own: &Argument| {
-        let (name, flag) = (format!("arg:{}", own.name), format!("--{}", own.shown_name()));
-        let words = own.shown_name().replace('-', " ");
-        let (first, rest) = words.split_at_checked(1).unwrap_or_default();
-        let label = place(own).map_or(first.to_uppercase() + rest, |at| LABELS[at].1.into());
-        let default = saved.saved_argument(&command.name, &roles, &own.name);
-        let default = default.map(|value| value.texts().join("\n")).or(own.default.clone());
-        let input = Input {
-            name: &name,
-            label: &label,
-            flag: &flag,
-            help: &own.help,
-            value: form.text(&name),
-            placeholder: default.as_deref().unwrap_or_default(),
-            is_required: own.required && default.is_none(),
-            ..Input::default()
-        };
+        // The manifest describes the command line, which has prompts and more flags.
+        let mut adapted = own.clone();
+        adapted.conflicts.retain(|name| shown.iter().any(|other| other.name == *name));
         if has(own, ArgumentRole::SourceCluster) {
             let fleet = context.state.fleet();
-            let sources = fleet.backup_sources(&context.rights).map(|source| source.name.as_str());
-            let mut options = vec![("", default.as_deref().unwrap_or("Choose a cluster"))];
-            options.extend(BTreeSet::from_iter(sources.map(|name| (name, name))));
-            Input { help: "A present or a deleted cluster", ..input }.select(&options)
+            let sources = fleet.backup_sources(&context.rights).map(|source| source.name.clone());
+            adapted.choices = Vec::from_iter(BTreeSet::from_iter(sources));
+            adapted.help = "A present or a deleted cluster".into();
         } else if has(own, ArgumentRole::Confirmation) {
-            Input { help: "", is_required: true, ..input }.text()
+            (adapted.help, adapted.required) = (String::new(), true);
         } else if has(own, ArgumentRole::NewMachines) {
-            let help = "One line for each data center, such as `3` or `6 dc=east zones=a,b,c`";
-            Input { help, is_required: default.is_none(), ..input }.lines()
-        } else if own.kind == ArgumentKind::Flag {
-            input.checkbox()
-        } else if own.repeated {
-            input.lines()
-        } else {
-            input.text()
+            adapted.help = "Each data center, such as `3` or `6 dc=east zones=a,b,c`".into();
+            adapted.required = true;
         }
+        let default = default_of(saved, command, &roles, own);
+        argument_field((command, &roles), &adapted, &default, &rights, form)
     };
-    html! { (context.form_token_field()) @for argument in shown { (field(argument)) } }
+    html! { (context.form_token_field()) @for argument in &shown { (field(argument)) } }
 }
 
 /// Renders the link to a new cluster, if the user has a template.

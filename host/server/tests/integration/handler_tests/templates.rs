@@ -162,7 +162,7 @@ fn dashboard_creates_and_asks_to_delete() {
     let (browser, form) = (ann.log_in(), "/new-cluster?template=small&command=create");
     browser.open("/").contains("href=\"/new-cluster\"");
     browser.open("/new-cluster").expect(200).contains("value=\"restore-cluster\"");
-    browser.open(form).contains("arg:new-machines").lacks("arg:tarball");
+    browser.open(form).contains("arg:new-machines").lacks("arg:tarball").lacks("--allow-shell");
     let plan = browser.post(form, &[("arg:name", "new"), ("arg:new-machines", "1")]).expect(200);
     browser.post("/templates/small", &[("planned", &plan.field("planned"))]).expect(303);
     // A job exists only if the plan still had the digest that was shown.
