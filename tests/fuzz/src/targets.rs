@@ -204,7 +204,7 @@ fn tablestats(text: &str) {
 
 fn short(text: &str) {
     let _ = (parse::compactionstats(text), parse::tpstats(text), parse::listpendinghints(text));
-    let _ = parse::statusbinary(text);
+    let _ = (parse::statusbinary(text), parse::running_compactions(text));
     if let Ok(version) = parse::version(text) {
         assert_eq!(parse::version(&format!("ReleaseVersion: {version}\n")), Ok(version));
     }

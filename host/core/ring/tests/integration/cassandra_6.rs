@@ -52,6 +52,7 @@ fn unknown_metadata_member_is_refused() {
 #[test]
 fn gauges_and_version_are_read() {
     assert_eq!(parse::compactionstats(&text("normal", "compactionstats")), Ok(0));
+    assert_eq!(parse::running_compactions(&text("normal", "compactionstats")), Ok(Vec::new()));
     assert_eq!(parse::listpendinghints(&text("normal", "listpendinghints")), Ok(0));
     let pools = parse::tpstats(&text("normal", "tpstats")).unwrap();
     assert_eq!(pools.0.get("InternalMetadataStage"), Some(&0));
