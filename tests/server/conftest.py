@@ -17,7 +17,7 @@ from tests.support.servers import SimulatedCluster
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--long", action="store_true", help="let schemathesis generate many more requests")
+    parser.addoption("--long", action="store_true", help="generate many more requests, and use a real S3 server")
     parser.addoption("--postgres", action="store_true", help="keep the state of `Ground.server` in PostgreSQL")
 
 

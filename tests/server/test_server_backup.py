@@ -1,11 +1,16 @@
-"""The server's own backups through the command line, with PostgreSQL, rclone and a key."""
+"""The server's own backups through the command line, with PostgreSQL, rclone, S3 and a key."""
 
 from __future__ import annotations
 
 import secrets
+from collections.abc import Iterator
+
+import pytest
 
 from tests.server.ground import Ground, add_idle_cluster, upload
 from tests.server.test_databases import expect_refusal
+from tests.support.s3_server import BUCKET, S3Server
+from tests.support.tools import installed
 from tests.support.waits import wait_for
 
 
@@ -48,3 +53,44 @@ def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -
         assert "The server is suspended" in review.stdout and "cluster idle: " in review.stderr, review
         assert "works again" in new.run("server", "review", "--accept", **login).stdout
         assert new.run("audit", "verify", **login).returncode == 0
+
+
+@pytest.fixture
+def s3(ground: Ground) -> Iterator[S3Server]:
+    if not ground.is_long:
+        pytest.skip("needs --long")
+    store = S3Server(ground.directory / "s3", installed("s3") / "bin")
+    try:
+        store.start()
+        store.wait_for_volumes()
+        yield store
+    finally:
+        store.stop()
+
+
+def test_backup_in_s3_restores_a_wiped_machine(ground: Ground, s3: S3Server) -> None:
+    for name in ("old", "new"):
+        (ground.directory / name).mkdir()
+    old, new = (ground.server_in(ground.directory / name) for name in ("old", "new"))
+    for server in (old, new):
+        server.write_secret("rclone.conf", s3.rclone_conf.read_text())
+    url, key, with_key = f"s3://{BUCKET}/quorate", secrets.token_hex(), ["--encrypt-key-from", "env:KEY"]
+    old.write_secret("password", "private")
+    with old:
+        add_idle_cluster(old.admin, "idle")
+        done = old.run("server", "backup", url, *with_key, KEY=key)
+        assert done.returncode == 0, done
+        add_idle_cluster(old.admin, "later")
+    [stored] = s3.objects("quorate")
+    assert s3.read(stored).startswith(b"RCLONE")
+
+    restore = ["server", "restore", *with_key]
+    expect_refusal(new.run(*restore, f"{url}/missing.tar.zst.bin", KEY=key), "missing.tar.zst.bin")
+    s3.flip_byte(stored)
+    expect_refusal(new.run(*restore, url, KEY=key), "damaged")
+    s3.flip_byte(stored)
+    done = new.run(*restore, url, KEY=key)
+    assert done.returncode == 0, done
+    assert (new.secrets / "password").read_text() == "private"
+    with new:
+        assert [cluster["name"] for cluster in new.admin.get("clusters")["items"]] == ["idle"]

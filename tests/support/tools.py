@@ -12,6 +12,7 @@ from pathlib import Path
 
 from tests.support.paths import ROOT
 from tests.support.processes import run
+from tests.support.s3_server import PACKAGES as S3_PACKAGES
 
 DIRECTORY = (ROOT / "target/tools").resolve()
 # With Python's default, large libraries spend up to a third of their time in the garbage collector.
@@ -38,6 +39,10 @@ def from_npm(place: Path, packages: list[str]) -> None:
     run("npm", "install", "--no-audit", "--no-fund", "--prefix", place, *packages)
 
 
+def from_conda(place: Path, packages: list[str]) -> None:
+    run("micromamba", "create", "--yes", "--no-deps", "--prefix", place, "--channel", "conda-forge", *packages)
+
+
 def from_debian(place: Path, programs: list[str]) -> None:
     """Unpacks the packages of these programs. Installing them would start a service."""
     for name in programs:
@@ -59,6 +64,7 @@ TOOLS = {
     "providers": Tool(from_pypi, [PYTEST, *CLOUDS]),
     "schemathesis": Tool(from_pypi, ["schemathesis==4.32.5"]),
     "prometheus": Tool(from_debian, ["prometheus", "promtool"]),
+    "s3": Tool(from_conda, list(S3_PACKAGES)),
     "browser": Tool(from_npm, ["playwright-core@1.64.1", "axe-core@4.14.1"]),
     "openid-provider": Tool(from_npm, ["oidc-provider@9.16.1"]),
     "python-lint": Tool(from_pypi, ["mypy==2.5.0", "ruff==0.17.8"]),
