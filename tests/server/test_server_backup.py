@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Iterator
 
@@ -56,9 +57,12 @@ def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -
 
 
 @pytest.fixture
-def s3(ground: Ground) -> Iterator[S3Server]:
+def s3(ground: Ground, monkeypatch: pytest.MonkeyPatch) -> Iterator[S3Server]:
     if not ground.is_long:
         pytest.skip("needs --long")
+    # The user's settings are for other stores. Debian's rclone fails if AWS_CA_BUNDLE is set.
+    for name in [name for name in os.environ if name.startswith(("AWS_", "RCLONE_"))]:
+        monkeypatch.delenv(name)
     store = S3Server(ground.directory / "s3", installed("s3") / "bin")
     try:
         store.start()
