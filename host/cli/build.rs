@@ -24,13 +24,13 @@ fn main() {
     }
 }
 
-/// Spares each start of an unoptimised binary about 400,000 relocations. A release build stays
-/// position-independent.
+/// Spares each start of an unoptimised binary or test up to 400,000 relocations. A release build
+/// stays position-independent.
 fn link_debug_build_at_fixed_address() {
     let has = |name: &str, part: &str| env::var(name).is_ok_and(|value| value.contains(part));
     let is_static = has("CARGO_CFG_TARGET_FEATURE", "crt-static");
     if has("PROFILE", "debug") && has("TARGET", "linux-gnu") && !is_static {
-        println!("cargo::rustc-link-arg-bins=-no-pie");
+        println!("cargo::rustc-link-arg=-no-pie");
     }
 }
 
