@@ -22,6 +22,9 @@ const STORE_PAUSE: Duration = Duration::from_secs(300);
 
 const LOG_LINES: u64 = 200;
 
+/// The code of the refusal to list the backups of a cluster without a saved store.
+pub(crate) const NO_STORE: &str = "no-store";
+
 /// Returns a key that changes with the cluster's settings.
 fn key(cluster: &Cluster, subject: &str) -> (String, String) {
     (cluster.name.clone(), format!("{} {subject}", cluster.version))
@@ -157,24 +160,46 @@ async fn read_store(state: Arc<State>, cluster: Cluster) -> Result<Arc<BackupLis
         let text = format!("cluster {} has no saved store for backups", cluster.name);
         let hint =
             format!("an admin saves one with `quorate cluster set {} --store URL`", cluster.name);
-        return Err(Refusal::conflict("no-store", text, &hint).into());
+        return Err(Refusal::conflict(NO_STORE, text, &hint).into());
     };
     // Without a named node, the checks would log in to all of them.
     let mut nodes = Vec::from_iter(cluster.nodes.iter().map(|node| node.address.clone()));
     nodes.sort_by_key(|address| {
         cluster.health.get(address).is_none_or(|health| health.state != CqlPortState::Up)
     });
-    let expected = history(&state, &cluster).await?.expected_backups();
-    let list = match list_on(&state, &cluster, &request, nodes.first()).await {
-        Err(_) if nodes.len() > 1 => list_on(&state, &cluster, &request, nodes.get(1)).await,
-        result => result,
-    }?;
-    if !expected.is_empty() {
-        let (stores, backups) = (list.stores.clone(), list.backups.clone());
-        let listing = StoreListing { expected, stores, backups, at: state.now() };
+    let history = history(&state, &cluster).await?;
+    let read = |index| list_on(&state, &cluster, &request, nodes.get(index));
+    let list = best_list(&history, nodes.len(), read).await?;
+    let listing = listing(&history, &list, state.now());
+    if !listing.expected.is_empty() {
         correct_history(&state, &cluster, listing).await;
     }
     Ok(list)
+}
+
+fn listing(history: &ClusterHistory, list: &BackupList, at: u64) -> StoreListing {
+    let (stores, backups) = (list.stores.clone(), list.backups.clone());
+    StoreListing { expected: history.expected_backups(), stores, backups, at }
+}
+
+/// Lists the store on the first node. Asks a second one if that fails or lacks the newest backup,
+/// because a node that has lost its mount sees an empty store.
+async fn best_list<F: Future<Output = Result<Arc<BackupList>, Problem>>>(
+    history: &ClusterHistory,
+    node_count: usize,
+    read: impl Fn(usize) -> F,
+) -> Result<Arc<BackupList>, Problem> {
+    let last_backup = |list: &BackupList| history.last_backup_after(&listing(history, list, 0));
+    let newest = history.missing_backup().or_else(|| history.last_backup.clone());
+    let first = read(0).await;
+    if node_count < 2 || first.as_ref().is_ok_and(|list| last_backup(list) >= newest) {
+        return first;
+    }
+    match (first, read(1).await) {
+        (Ok(first), Ok(second)) if last_backup(&second) > last_backup(&first) => Ok(second),
+        (Ok(first), _) => Ok(first),
+        (Err(_), second) => second,
+    }
 }
 
 /// Only logs a failure, since an operator may need the list for a restore.
@@ -215,9 +240,31 @@ async fn list_on(
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+    use quorate_contract::{ListedBackup, ListedState};
+    use quorate_journal::coverage::CompleteBackup;
+    use quorate_ports::JobId;
+
     #[test]
     fn node_pause_grows_with_a_large_ring() {
-        let seconds = [0, 3, 300, 600, 3000].map(|size| super::node_pause(size).as_secs());
+        let seconds = [0, 3, 300, 600, 3000].map(|size| node_pause(size).as_secs());
         assert_eq!(seconds, [30, 30, 30, 60, 300]);
+    }
+
+    #[tokio::test]
+    async fn second_node_must_confirm_a_lost_backup() {
+        let (mut history, stores) = (ClusterHistory::default(), JobStores::parse("/mnt", true));
+        history.add_backup(CompleteBackup { began_at: 5, job: JobId("a".into()) }, &stores);
+        let backup =
+            ListedBackup { created_ms: 5, state: ListedState::Complete, ..Default::default() };
+        // Each node sees so many backups. A read of a node without a number fails the test.
+        for (seen, listed) in [(&[1][..], 1), (&[0, 1], 1), (&[0, 0], 0)] {
+            let read = |index: usize| {
+                let backups = vec![backup.clone(); seen[index]];
+                std::future::ready(Ok(Arc::new(BackupList { stores: stores.clone(), backups })))
+            };
+            let list = best_list(&history, 3, read).await.ok().unwrap();
+            assert_eq!(list.backups.len(), listed, "{seen:?}");
+        }
     }
 }

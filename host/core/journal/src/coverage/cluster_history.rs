@@ -175,6 +175,17 @@ impl ClusterHistory {
         self.edit_backups(|backups| backups.apply_listing(listing));
     }
 
+    /// Returns the backup that would be the last one after this listing.
+    pub fn last_backup_after(&self, listing: &StoreListing) -> Option<CompleteBackup> {
+        let mut corrected = Self {
+            last_backup: self.last_backup.clone(),
+            backups: self.backups.clone(),
+            ..Self::default()
+        };
+        corrected.apply_listing(listing);
+        corrected.last_backup
+    }
+
     /// Returns the backup that would be the last one if its store listed it as complete.
     pub fn missing_backup(&self) -> Option<CompleteBackup> {
         self.backups.newest_missing().filter(|missing| Some(missing) > self.last_backup.as_ref())

@@ -6,7 +6,7 @@ use super::{
 use quorate_contract::{BackupChange, ListedBackup, ListedState};
 use quorate_schedule::JobId;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Older backups are forgotten, and so no longer count.
 const MAX_BACKUPS: usize = 256;
@@ -46,6 +46,9 @@ struct KnownBackup {
     /// The time since which its store no longer lists it as complete.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_since: Option<u64>,
+    /// The saved stores that last listed it as complete, if it was made in others.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    moved_to: BTreeSet<String>,
 }
 
 /// The facts about a backup in one store.
@@ -139,6 +142,9 @@ impl KnownBackups {
                     BackupChange::Verified => &mut stored.verified_at,
                 };
                 *time = (*time).max(Some(changed.at));
+                if changed.to == BackupChange::Verified && stored.is_primary {
+                    known.missing_since.take_if(|since| *since < changed.at);
+                }
             }
         }
     }
@@ -155,10 +161,13 @@ impl KnownBackups {
             let states = Vec::from_iter(listed.map(|backup| backup.state));
             let is_unreadable =
                 states.contains(&ListedState::Unreadable) || states.is_empty() && has_unidentified;
-            let has_all_stores = known.primary_urls().all(|url| listing.stores.urls.contains(url));
+            let read = &listing.stores.urls;
+            let has_all_stores = known.primary_urls().all(|url| read.contains(url));
+            let has_moved_here = !known.moved_to.is_empty() && known.moved_to.is_subset(read);
             if states.contains(&ListedState::Complete) {
                 known.missing_since = None;
-            } else if has_all_stores && !is_unreadable {
+                known.moved_to = if has_all_stores { BTreeSet::new() } else { read.clone() };
+            } else if (has_all_stores || has_moved_here) && !is_unreadable {
                 known.missing_since.get_or_insert(listing.at);
             }
         }

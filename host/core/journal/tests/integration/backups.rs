@@ -239,3 +239,26 @@ fn inconclusive_listing_keeps_the_backup() {
         }
     }
 }
+
+#[test]
+fn moved_backup_counts_only_while_its_new_store_lists_it() {
+    let mut history = ClusterHistory::default();
+    history.add_backup(backup(3), &stores("s3://old"));
+    history.apply_listing(&listing(&history, "s3://new", &[(3, ListedState::Complete)]));
+    let last_after = |store| history.last_backup_after(&listing(&history, store, &[]));
+    assert_eq!(last_after("s3://third"), Some(backup(3)));
+    assert_eq!(last_after("s3://new"), None);
+}
+
+#[test]
+fn later_verification_brings_a_missing_backup_back() {
+    let mut history = ClusterHistory::default();
+    history.add_backup(backup(3), &stores("s3://a"));
+    history.apply_listing(&listing(&history, "s3://a", &[]));
+    for (store, at, counts) in
+        [("s3://a", 19, false), ("s3://copy", 21, false), ("s3://a", 21, true)]
+    {
+        history.change_backups(&changed(&[3], store, BackupChange::Verified, at));
+        assert_eq!(history.last_backup.is_some(), counts, "{store} at {at}");
+    }
+}
