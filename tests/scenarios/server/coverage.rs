@@ -96,15 +96,21 @@ async fn backup_deleted_by_others_alarms_until_it_is_back() {
     server.run(&save).await.code(0);
     server.run("schedule add yearly --zone UTC --cron '0 0 1 7 *' -- backup -c prod").await.code(0);
     server.run("backup -c prod").await.code(0);
+    let flags = ["--probe-interval", "200ms"];
     for (from, to, news) in [("store", "away", "overdue"), ("away", "store", "no longer overdue")] {
         // A server lists the stores when it starts.
         server.process.child.kill().await.unwrap();
         std::fs::rename(server.path(from), server.path(to)).unwrap();
         std::fs::create_dir(server.path(from)).unwrap();
-        let flags = ["--probe-interval", "200ms"];
         (server.process, server.url) =
             spawn_server(server.home.path(), "127.0.0.1:0", &flags).await;
         server.wait_for_log(&format!("prod: the backup is {news}")).await;
     }
+    server.process.child.kill().await.unwrap();
+    std::fs::rename(server.path("store"), server.path("gone")).unwrap();
+    (server.process, server.url) = spawn_server(server.home.path(), "127.0.0.1:0", &flags).await;
+    server.wait_for_log("alarm (backup-store): cannot read the backup store of prod").await;
+    std::fs::rename(server.path("gone"), server.path("store")).unwrap();
+    server.wait_for_log("alarm (backup-store) has ended").await;
     server.shutdown().await;
 }
