@@ -76,6 +76,15 @@ fn store_of_template(store: &str, template: &str) -> String {
     Vec::from_iter(store.splitn(store_urls(store).len(), ',').map(below)).join(",")
 }
 
+/// Returns `true` if a new cluster brings its source back, and the template has that source's store
+/// and key. In the template's part of the store, the cluster would not find its earlier backups.
+fn is_back_in_store(source: &Cluster, name: &str, template: &ClusterSpec) -> bool {
+    let is_shared = |key| source.spec.settings.get(key) == template.settings.get(key);
+    source.name == name
+        && source.cassandra_name.as_deref() == Some(name)
+        && [STORE, STORE_KEY_SETTING].into_iter().all(is_shared)
+}
+
 /// A new cluster while its settings are put together.
 struct Draft<'a> {
     new: &'a CreationRequest,
@@ -244,8 +253,10 @@ impl Fleet {
         // A source that an admin has saved need not be a cluster of this server.
         let role = ArgumentRole::SourceCluster;
         let needs_source = roles.argument(role).is_some() && draft.saved(role).is_none();
+        let mut keeps_store = false;
         if let Some(source) = draft.given_text(role).or(needs_source.then(|| name.clone())) {
             let found = self.backup_sources(caller).find(|cluster| cluster.name == source);
+            keeps_store = found.is_some_and(|source| is_back_in_store(source, &name, &draft.spec));
             draft.restore_from(found.ok_or_else(|| {
                 let hint = format!("name the backup's cluster with {}", roles.flag(role));
                 Refusal::not_found("unknown-cluster", &source, "").with_hint(hint)
@@ -254,7 +265,7 @@ impl Fleet {
             draft.restore_from_saved_source();
         }
         let Draft { mut spec, mut creation, .. } = draft;
-        if let Some(store) = spec.texts(STORE).pop() {
+        if let Some(store) = spec.texts(STORE).pop().filter(|_| !keeps_store) {
             let own = store_of_template(&store, &template.name);
             spec.settings.insert(STORE.into(), SettingValue::Text(own));
         }

@@ -200,6 +200,20 @@ fn restore_reads_only_sources_in_scope() {
 }
 
 #[test]
+fn cluster_that_comes_back_keeps_its_earlier_backups() {
+    for (cassandra_name, store) in [("a", "s3://new"), ("ring-a", "s3://new/by.template/a")] {
+        let mut fleet = two_teams();
+        let cluster = fleet.clusters.get_mut("a").unwrap();
+        cluster.cassandra_name = Some(cassandra_name.into());
+        cluster.spec.settings = cluster_spec(json!({ "store": "s3://new" })).settings;
+        let task = begin_deletion(&mut fleet, "a");
+        finish(&mut fleet, &task, TaskResult::Done, ClusterOutcome::Deleted);
+        let new = new_cluster("restore-cluster", json!({ "x-name": "a" }));
+        assert_eq!(fleet.draft_cluster(&ann(), &new).unwrap().spec.texts("store"), [store]);
+    }
+}
+
+#[test]
 fn chosen_name_opens_no_backups_outside_the_template() {
     let mut fleet = two_teams();
     for (store, expected) in [
