@@ -67,12 +67,14 @@ groups:
           description: Check the servers' load, and their connections to the database and the nodes.
 
       - alert: QuorateServerCannotLead
-        expr: quorate_server_problems > 0
+        expr: |-
+          quorate_server_problems > 0
+          or max without (kind, severity) (quorate_server_alarms{kind="shortage"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A quorate server lacks secrets or plugins for its pools.
-          description: Tasks would fail there. Run `quorate server list`.
+          description: Tasks would fail there. Run `quorate server alarms`.
 
       - alert: QuorateServerBlind
         expr: quorate_blind == 1

@@ -144,7 +144,21 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: A quorate server lacks secrets or plugins for its pools.
-              description: Tasks would fail there. Run `quorate server list`.
+              description: Tasks would fail there. Run `quorate server alarms`.
+
+  - name: QuorateServerCannotLead on a restored server with SQLite
+    interval: 1m
+    input_series:
+      - series: quorate_server_alarms{kind="shortage",severity="warning"}
+        values: 1x60
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: QuorateServerCannotLead
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: A quorate server lacks secrets or plugins for its pools.
+              description: Tasks would fail there. Run `quorate server alarms`.
 
   - name: QuorateServerBlind
     interval: 1m

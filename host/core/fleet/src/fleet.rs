@@ -111,6 +111,11 @@ impl Fleet {
         self.schedules.values_mut().for_each(|it| it.set_handled_until(it.handled_until));
     }
 
+    /// Returns `true` if this state comes from a backup, whether or not an admin has reviewed it.
+    pub fn was_restored(&self) -> bool {
+        self.restoration.is_some()
+    }
+
     /// Returns the restore that suspends the server; `None` if there is none, or it was reviewed.
     pub fn unreviewed_restore(&self) -> Option<&Restoration> {
         self.restoration.as_ref().filter(|restore| !restore.is_reviewed)

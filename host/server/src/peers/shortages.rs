@@ -98,7 +98,8 @@ fn all_pools(state: &State) -> BTreeSet<String> {
 
 /// Raises the alarm of a restored server on SQLite. Ends when that is reviewed and lacks nothing.
 pub(super) async fn run_after_restore(state: Arc<State>) {
-    let mut is_short = false;
+    // A server that was reviewed before this start may still lack its files.
+    let mut is_short = state.fleet().was_restored();
     loop {
         let is_reviewed = state.fleet().unreviewed_restore().is_none();
         if is_reviewed && !is_short {
@@ -109,7 +110,7 @@ pub(super) async fn run_after_restore(state: Arc<State>) {
         is_short = !problems.is_empty();
         let text = format!("tasks would fail on this server: {}", problems.join("; "));
         state.set_alarm(AlarmKind::Shortage, is_short.then_some(text));
-        tokio::time::sleep(if is_reviewed { INTERVAL } else { RESTORE_INTERVAL }).await;
+        tokio::time::sleep(RESTORE_INTERVAL).await;
     }
 }
 

@@ -115,6 +115,9 @@ fn restore_refuses_and_can_be_repeated() {
 
     wait_for("the alarm", || has_alarm(&admin, "shortage"));
     admin.call("GET alarms").contains("cluster idle: ").contains("has no SSH key");
+    admin.send("POST review/accept", &json!({})).expect(204);
+    let admin = server.restart();
+    wait_for("the alarm after a restart", || has_alarm(&admin, "shortage"));
     server.write_secret("config", "");
     wait_for("the alarm's end", || !has_alarm(&admin, "shortage"));
 }
