@@ -34,6 +34,13 @@ export async function backupsFollowTheStore() {
   await see(page, `#backup-${tag}`, /^partial.*only shop.orders/);
   await see(page, `#backup-${tag} [data-label=verified]`, "min ago");
   await checkLayout(page);
+  for (const [button, command] of [["Verify…", "backups"], ["Restore…", "restore"]]) {
+    await page.getByRole("link", { name: button }).click();
+    await see(page, "h1", new RegExp(`${command} on lab`));
+    const values = await page.locator("#command-form").evaluate((form) => [...new FormData(form).values()]);
+    assert.ok(values.includes(tag) && values.includes("verify") === (command === "backups"), String(values));
+    await page.goBack();
+  }
   await page.getByRole("link", { name: "Pin…" }).click();
   await page.click("#show-plan");
   await page.click("#run");

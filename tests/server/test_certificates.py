@@ -75,6 +75,19 @@ def test_sighup_reloads_certificate(ground: Ground) -> None:
         assert new.key.read_text().splitlines()[1] not in server.log()
 
 
+def test_expired_certificate_alarms_until_it_is_replaced(ground: Ground) -> None:
+    authority = make_pair(ground.directory, "ca")
+    own, used = make_pair(ground.directory, "own", authority), ground.directory / "used.pem"
+    words = ["openssl", "x509", "-in", authority.certificate, "-signkey", authority.key, "-days", "-1", "-out", used]
+    subprocess.run(words, check=True, capture_output=True)
+    options = ("--tls-cert", own.certificate, "--tls-key", own.key, "--tls-client-ca", used)
+    with ground.server(*options, "--probe-interval", "1s") as server:
+        server.wait_for_log(r"alarm \(certificate\): the certificate from \S+used.pem expired on")
+        shutil.copy(authority.certificate, used)
+        server.send_signal(signal.SIGHUP)
+        server.wait_for_log(r"alarm \(certificate\) has ended")
+
+
 def test_sighup_reloads_under_nohup(ground: Ground) -> None:
     with ground.server() as server:
         server.kill()

@@ -145,6 +145,10 @@ impl World {
         self.now.saturating_add_signed(self.offset_ms)
     }
 
+    fn has_clock_alarm(&self) -> bool {
+        self.doubted_since.is_some() || self.fleet.clock.problem(self.wall()).is_some()
+    }
+
     fn is_disk_full(&self) -> bool {
         self.fault == Some(Fault::FullDisk)
     }
@@ -169,6 +173,9 @@ impl World {
         self.snapshot = serde_json::to_string(&fleet).unwrap();
         let bytes = self.snapshot.len() / self.histories.len();
         assert!(bytes < 5_000, "the fleet has grown to {bytes} bytes for each cluster");
+        let sizes = self.histories.iter().map(|own| serde_json::to_string(own).unwrap().len());
+        let bytes = sizes.max().unwrap();
+        assert!(bytes < 20_000, "a cluster's history has grown to {bytes} bytes");
         self.follow_clock(None);
         self.write([Record::ServerStarted { version: String::new(), server: None, home: None }]);
         self.write(self.fleet.recover());
@@ -256,7 +263,7 @@ impl World {
         let alarms = Alarms {
             backup: cluster.is_backup_overdue,
             repair: !cluster.repair_alarm.overdue.is_empty(),
-            clock: self.doubted_since.is_some() || self.fleet.clock.problem(wall).is_some(),
+            clock: self.has_clock_alarm(),
             journal: self.is_stalled,
         };
         self.oracle.check(index, &alarms, self.now);
@@ -278,6 +285,9 @@ impl World {
             assert!(self.wall() + 5 * DAY > self.now, "the server follows a clock that is not set");
             if self.offset_ms != 0 {
                 self.oracle.wrong_clock_at = self.now;
+            }
+            if hour == 0 && matches!(fault, Some(Fault::Clock { restarts: false, .. })) {
+                assert!(self.has_clock_alarm(), "the clock has jumped without an alarm");
             }
             self.oracle.is_clock_behind = self.offset_ms < 0;
             self.dispatch();

@@ -237,3 +237,49 @@ pub(super) fn repair_warnings(status: &RepairStatus) -> Markup {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_contract::{RepairedRanges, TokenSpan};
+    use quorate_fixtures::ClusterFixture;
+    use quorate_fleet::Fleet;
+    use quorate_journal::coverage::{
+        ClusterHistory, CompleteBackup, JobStores, KeyspaceRepairs, TableSchema,
+    };
+    use quorate_ports::JobId;
+    use quorate_ring::Partitioner;
+
+    #[test]
+    fn ages_are_of_the_oldest_repair_and_the_newest_backup() {
+        let hour = |hours: u64| hours * 3_600_000;
+        let topology = ClusterFixture::new("dc1 r1 3").keyspace("shop", "dc1=3").topology();
+        let tables = ["old", "new"].map(|name| TableSchema {
+            keyspace: "shop".into(),
+            name: name.into(),
+            id: String::new(),
+            gc_grace_s: 864_000,
+            compaction: String::new(),
+        });
+        let (mut history, mut repairs) = (ClusterHistory::default(), KeyspaceRepairs::default());
+        history.set_schema(&topology, Ok(&tables), hour(1));
+        for (table, began_ms) in [("old", hour(3)), ("new", hour(5))] {
+            let repaired = RepairedRanges {
+                keyspace: "shop".into(),
+                tables: vec![table.into()],
+                began_ms,
+                ranges: vec![TokenSpan { start: "0".into(), end: "0".into() }],
+                ..RepairedRanges::default()
+            };
+            repairs.add(Partitioner::Murmur3, &repaired, began_ms);
+            let backup = CompleteBackup { began_at: began_ms + hour(1), job: JobId(table.into()) };
+            history.add_backup(backup, &JobStores::default());
+        }
+        history.set_repairs("shop", &mut repairs);
+        let (cluster, now) = (Cluster::default(), hour(10));
+        let coverage = CoverageSnapshot::new(&Fleet::default(), &cluster, history.into(), now);
+        let page = ages(&cluster, &coverage, now).0;
+        let (repair, backup) = page.split_once("backed up ").unwrap();
+        assert!(repair.contains(">7 h ago<") && backup.contains(">4 h ago<"), "{page}");
+    }
+}

@@ -257,6 +257,25 @@ mod tests {
     }
 
     #[test]
+    fn stream_has_operation_peers_and_progress() {
+        let text = "Mode: STARTING
+Bootstrap 5ad3c2f0-1111-2222-3333-444455556666
+    /10.0.0.1
+        Receiving 2 files, 900 bytes total. Already received 1 files, 300 bytes total
+";
+        let page = streams(&quorate_ring::parse::netstats(text).unwrap()).0;
+        for part in ["1 stream, mode STARTING", "Bootstrap", "1 node", "300 B of 900 B"] {
+            assert!(page.contains(part), "{part}: {page}");
+        }
+    }
+
+    #[test]
+    fn load_is_shown_with_its_unit() {
+        let node = NodeReading { load_bytes: Some(3 << 40), ..NodeReading::default() };
+        assert!(figures(&node, true).0.contains("<b>3.0 TiB</b><span>load"));
+    }
+
+    #[test]
     fn full_disk_is_marked() {
         for (used_bytes, class) in [(79, "mark ok"), (80, "mark warn"), (95, "mark bad")] {
             let disk = DiskUse { used_bytes, free_bytes: 100 - used_bytes, ..DiskUse::default() };

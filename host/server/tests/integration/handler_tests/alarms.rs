@@ -1,6 +1,7 @@
 //! The places that show an alarm about the server itself.
 use super::{
     client::{Client, text, wait_for},
+    test_clock::TestClock,
     test_server::TestServer,
 };
 use serde_json::json;
@@ -33,4 +34,19 @@ fn unwritable_output_is_shown_everywhere_until_it_is_fixed() {
     wait_for("its end", || alarm(&admin).is_none());
     admin.call("GET /metrics").contains(&format!("{metric} 0"));
     browser.open("/queues").lacks("cannot write output");
+}
+
+#[test]
+fn expiring_token_alarms_until_it_is_revoked() {
+    let server = TestServer::empty(|options| options.probe_interval = Duration::from_secs(1));
+    let admin = server.admin();
+    let has_alarm = || admin.items("alarms").iter().any(|alarm| alarm["subject"] == "scraper");
+    admin.create_token("scraper", "viewer", json!({ "expires_in": "12d" }));
+    TestClock::current().set_days_ahead(11);
+    wait_for("the alarm", has_alarm);
+    admin
+        .call("GET /metrics")
+        .contains(r#"quorate_server_alarms{kind="token",severity="warning"} 1"#);
+    admin.call("DELETE tokens/scraper").expect(204);
+    wait_for("its end", || !has_alarm());
 }

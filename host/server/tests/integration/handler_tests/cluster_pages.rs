@@ -29,6 +29,7 @@ fn node_page_shares_its_read_and_respects_roles() {
     let second = limited.open(&node).contains("command=node-stop").lacks("command=restart");
     let read_at = |page: Answer| page.between("Read <time", ">");
     assert_eq!(read_at(first), read_at(second));
+    admin.log_in().open(&node).contains("command=repair").contains("command=restart");
     viewer.open(&log).expect(403);
     open_with(&limited, &log, "Startup complete");
     viewer.open("/clusters/shop/nodes/absent").expect(404);
