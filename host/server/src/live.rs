@@ -81,6 +81,8 @@ pub(crate) struct Live {
     pub(crate) stale_histories: Mutex<BTreeMap<String, Option<TableRead>>>,
     /// The schedules as their list shows them. Finding their next runs is slow.
     pub(crate) schedules: Mutex<json_cache::JsonCache<quorate_fleet::Schedule>>,
+    /// The clusters as their list shows them.
+    pub(crate) clusters: Mutex<json_cache::JsonCache<quorate_fleet::Cluster>>,
     pub(crate) node_reports: SharedReads<Arc<NodeReport>>,
     pub(crate) node_logs: SharedReads<Arc<NodeLog>>,
     pub(crate) backup_lists: SharedReads<Arc<BackupList>>,

@@ -29,8 +29,8 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     let labels: Option<BTreeMap<_, _>> = call.query.texts("label").iter().map(pair).collect();
     let labels = labels.ok_or_else(|| bad_query("label", "expected KEY=VALUE"))?;
     let fleet = call.state.fleet();
-    let matches = |it: &(_, &Cluster)| call.token.may_see(it.1) && it.1.has_labels(&labels);
-    Ok(call.query.page_by_name(fleet.clusters.iter().filter(matches), cluster_json))
+    let matches = |cluster: &Cluster| call.token.may_see(cluster) && cluster.has_labels(&labels);
+    Ok(call.query.cached_page((&fleet.clusters, &call.state.live.clusters), matches, cluster_json))
 }
 
 pub(super) async fn get(call: Call) -> Result<Reply, Problem> {

@@ -1,9 +1,13 @@
 //! Checks a query string against the parameters of its route, and cuts lists into pages.
-use crate::{http::reply::Reply, problem::Problem};
+use crate::{
+    http::reply::Reply,
+    live::{json_cache::JsonCache, lock},
+    problem::Problem,
+};
 use hyper::StatusCode;
-use quorate_rest as rest;
 use serde::Serialize;
 use serde_json::json;
+use std::{collections::BTreeMap, sync::Mutex};
 
 const DEFAULT_LIMIT: u64 = 100;
 
@@ -113,12 +117,19 @@ impl Query {
 
     /// Returns one page. `items` begin after the cursor; each has the cursor that follows it.
     pub(super) fn page(&self, items: impl Iterator<Item = (String, impl Serialize)>) -> Reply {
+        self.page_of_texts(items.map(|(cursor, item)| (cursor, json!(item).to_string())))
+    }
+
+    fn page_of_texts(&self, items: impl Iterator<Item = (String, impl AsRef<str>)>) -> Reply {
         let mut items: Vec<_> = items.take(self.limit() + 1).collect();
         let has_more = items.len() > self.limit();
         items.truncate(self.limit());
         let next = items.last().filter(|_| has_more).map(|(cursor, _)| cursor.clone());
-        let items = items.into_iter().map(|(_, item)| json!(item)).collect();
-        Reply::sorted_json(&rest::Page { items, next })
+        let items = Vec::from_iter(items.iter().map(|(_, text)| text.as_ref())).join(",");
+        Reply::bytes(
+            "application/json",
+            format!("{{\"items\":[{items}],\"next\":{}}}\n", json!(next)),
+        )
     }
 
     /// Returns one page of a list that is ordered by name.
@@ -127,8 +138,29 @@ impl Query {
         all: impl Iterator<Item = (&'a String, &'a T)>,
         to_json: impl Fn(&T) -> Object,
     ) -> Reply {
+        self.page(self.after_name(all).map(|(name, item)| (name.clone(), to_json(item))))
+    }
+
+    /// Like [`Self::page_by_name`], for those of `all` that match. `to_json` must depend on its
+    /// object alone, because it is called only for objects that have changed.
+    pub(super) fn cached_page<T: Clone + PartialEq, Object: Serialize>(
+        &self,
+        (all, cache): (&BTreeMap<String, T>, &Mutex<JsonCache<T>>),
+        matches: impl Fn(&T) -> bool,
+        to_json: impl Fn(&T) -> Object,
+    ) -> Reply {
+        lock(cache).prune(all);
+        let listed = self.after_name(all.iter()).filter(|(_, item)| matches(item));
+        self.page_of_texts(listed.map(|(name, item)| {
+            (name.clone(), lock(cache).get(name, item, || json!(to_json(item))))
+        }))
+    }
+
+    fn after_name<'a, T: 'a>(
+        &self,
+        all: impl Iterator<Item = (&'a String, &'a T)>,
+    ) -> impl Iterator<Item = (&'a String, &'a T)> {
         let after = self.text("cursor").unwrap_or_default();
-        let rest = all.filter(|(name, _)| **name > after);
-        self.page(rest.map(|(name, item)| (name.clone(), to_json(item))))
+        all.filter(move |(name, _)| **name > after)
     }
 }

@@ -6,7 +6,6 @@ use super::{
 use crate::{
     http::reply::Reply,
     json::{Event, schedule_json},
-    live::lock,
     problem::Problem,
     requests::specs,
 };
@@ -24,16 +23,12 @@ fn versioned(schedule: &Schedule) -> Reply {
 
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     let (fleet, cluster) = (call.state.fleet(), call.query.text("cluster"));
-    let matches = |(_, schedule): &(_, &Schedule)| {
+    let matches = |schedule: &Schedule| {
         cluster.as_ref().is_none_or(|name| *name == schedule.spec.cluster)
             && fleet.cluster_for(&call.token, &schedule.spec.cluster).is_ok()
     };
-    let cache = &call.state.live.schedules;
-    lock(cache).prune(&fleet.schedules);
-    let to_json = |schedule: &Schedule| {
-        lock(cache).get(&schedule.name, schedule, || serde_json::json!(schedule_json(schedule)))
-    };
-    Ok(call.query.page_by_name(fleet.schedules.iter().filter(matches), to_json))
+    let all = (&fleet.schedules, &call.state.live.schedules);
+    Ok(call.query.cached_page(all, matches, schedule_json))
 }
 
 pub(super) async fn get(call: Call) -> Result<Reply, Problem> {

@@ -70,15 +70,7 @@ impl Reply {
 
     /// Returns an object, with its keys in alphabetical order.
     pub(crate) fn json(object: &impl Serialize) -> Self {
-        Self::sorted_json(&json!(object))
-    }
-
-    /// Like [`json`](Self::json), but makes no copy. The keys must be in order already.
-    pub(crate) fn sorted_json(object: &impl Serialize) -> Self {
-        match serde_json::to_string(object) {
-            Ok(text) => Self::bytes("application/json", text + "\n"),
-            Err(_) => Problem::internal().into(),
-        }
+        Self::bytes("application/json", json!(object).to_string() + "\n")
     }
 
     pub(crate) fn no_content() -> Self {

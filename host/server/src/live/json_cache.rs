@@ -1,9 +1,9 @@
 //! Keeps the JSON of named objects for as long as the objects do not change.
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
-/// Each object as it was last seen, with its JSON, by name.
-pub(crate) struct JsonCache<T>(BTreeMap<String, (T, Value)>);
+/// Each object as it was last seen, with its JSON as text, by name.
+pub(crate) struct JsonCache<T>(BTreeMap<String, (T, Arc<str>)>);
 
 impl<T> Default for JsonCache<T> {
     fn default() -> Self {
@@ -13,11 +13,16 @@ impl<T> Default for JsonCache<T> {
 
 impl<T: Clone + PartialEq> JsonCache<T> {
     /// Returns an object's JSON. The result of `build` must depend on the object alone.
-    pub(crate) fn get(&mut self, name: &str, object: &T, build: impl FnOnce() -> Value) -> Value {
+    pub(crate) fn get(
+        &mut self,
+        name: &str,
+        object: &T,
+        build: impl FnOnce() -> Value,
+    ) -> Arc<str> {
         if let Some((_, json)) = self.0.get(name).filter(|(seen, _)| seen == object) {
             return json.clone();
         }
-        let json = build();
+        let json = Arc::<str>::from(build().to_string());
         self.0.insert(name.into(), (object.clone(), json.clone()));
         json
     }
@@ -37,10 +42,10 @@ mod tests {
     #[test]
     fn json_is_rebuilt_only_after_a_change_or_removal() {
         let mut cache = JsonCache::<u8>::default();
-        assert_eq!(cache.get("a", &1, || "first".into()), "first");
-        assert_eq!(cache.get("a", &1, || "unused".into()), "first");
-        assert_eq!(cache.get("a", &2, || "changed".into()), "changed");
+        assert_eq!(&*cache.get("a", &1, || "first".into()), r#""first""#);
+        assert_eq!(&*cache.get("a", &1, || "unused".into()), r#""first""#);
+        assert_eq!(&*cache.get("a", &2, || "changed".into()), r#""changed""#);
         cache.prune(&BTreeMap::new());
-        assert_eq!(cache.get("a", &2, || "new".into()), "new");
+        assert_eq!(&*cache.get("a", &2, || "new".into()), r#""new""#);
     }
 }
