@@ -16,6 +16,27 @@ pub(crate) fn sizes<'a>(nodes: &[&'a NodeFacts]) -> Sizes<'a> {
     sizes
 }
 
+impl Replication {
+    /// Counts the replicas of a range, which are never more than the nodes. Strategies other than
+    /// `NetworkTopologyStrategy` and `SimpleStrategy` have 0.
+    pub fn replicas(&self, members: &[&NodeFacts]) -> usize {
+        match self.simple_factor() {
+            Some(factor) => factor.min(members.len()),
+            None => replicas(self, &sizes(members)),
+        }
+    }
+
+    /// Checks that Cassandra would accept a change of this replication.
+    ///
+    /// # Errors
+    /// Code `refused`: it has transient replicas, or lists a data center without nodes.
+    pub fn check_changeable(&self, members: &[&NodeFacts]) -> Result<(), Failure> {
+        let sizes = sizes(members);
+        let rule = |it: &Self| check_changeable(it, &sizes).map(|()| it.clone());
+        decide(std::slice::from_ref(self), &rule).map(drop)
+    }
+}
+
 /// Counts the replicas that exist, which are never more than the nodes.
 pub(crate) fn replicas(keyspace: &Replication, sizes: &Sizes) -> usize {
     sizes.iter().map(|(center, nodes)| keyspace.factor(center).min(*nodes)).sum()
@@ -56,11 +77,22 @@ pub(crate) fn convert_system(
     if keeps_placement(factor, members) {
         Ok(per_data_center(keyspace, factor, members))
     } else if keyspace.keyspace == AUTH && has_logins {
-        let steps = conversion_steps(keyspace, factor.max(SYSTEM_FACTOR), members);
+        let steps = match sizes(members).pop_first().filter(|_| factor == 1) {
+            Some((center, nodes)) => format!(
+                "Run {}, and the same for each other data center",
+                set_command(AUTH, SYSTEM_FACTOR.min(nodes), center)
+            ),
+            None => conversion_steps(keyspace, factor.max(SYSTEM_FACTOR), members),
+        };
         Err(format!("uses SimpleStrategy, so logins would fail with a new data center. {steps}"))
     } else {
         Ok(keyspace.clone())
     }
+}
+
+/// Returns the command that sets a factor, in backticks.
+fn set_command(keyspace: &str, factor: usize, center: &str) -> String {
+    format!("`quorate replication set --factor {keyspace}={factor} --dc {center}`")
 }
 
 /// Returns `true` if both strategies choose the same replicas with this factor.
@@ -104,7 +136,9 @@ fn check_changeable(keyspace: &Replication, sizes: &Sizes) -> Result<(), String>
         return Err("has transient replicas, which Cassandra can change only one at a time".into());
     }
     let mut known = keyspace.clone();
-    known.options.retain(|center, _| sizes.contains_key(center.as_str()));
+    if keyspace.is_per_data_center() {
+        known.options.retain(|center, _| sizes.contains_key(center.as_str()));
+    }
     match known == *keyspace {
         true => Ok(()),
         false => Err(format!("lists a data center without nodes. Run `{}`", known.statement())),
@@ -140,7 +174,8 @@ pub(crate) fn with_added(
     if name == AUTH && factor > old.max(keyspace.factor(new)) {
         return Err(format!(
             "would have a quorum of empty replicas in {new}, which can bring the default password \
-             back. Start a job with --replication {name}={old}, and raise the factor afterwards"
+             back. Start a job with --replication {name}={old}, and afterwards run {}",
+            set_command(name, factor, new)
         ));
     }
     Ok(keyspace.clone().with(new, factor))
@@ -162,11 +197,13 @@ pub(crate) fn with_removed(
     let lost = replicas(keyspace, sizes) - kept;
     let staying = || sizes.iter().filter(|(center, _)| **center != leaving);
     if kept == 0 {
-        let wider = staying().fold(keyspace.clone(), |all, it| all.with(it.0, lost.min(*it.1)));
+        let largest = staying().max_by_key(|(_, nodes)| **nodes);
+        let fix = largest.map(|(center, nodes)| {
+            format!(", or run {}", set_command(name, lost.clamp(1, *nodes), center))
+        });
         return Err(format!(
-            "has no replica outside {leaving}. Drop it, or run `{}` and `quorate repair \
-             --table {name}`",
-            wider.statement()
+            "has no replica outside {leaving}. Drop it{}",
+            fix.unwrap_or_default()
         ));
     }
     let expected = match keyspace.is_system() {
@@ -176,8 +213,8 @@ pub(crate) fn with_removed(
     };
     if kept < expected && !accepts_fewer {
         return Err(format!(
-            "has {lost} replicas in {leaving}, but only {kept} elsewhere. Raise its factor and \
-             repair it, or start a job with --accept-fewer-replicas {name}"
+            "has {lost} replicas in {leaving}, but only {kept} elsewhere. Raise its factor with \
+             `quorate replication set`, or start a job with --accept-fewer-replicas {name}"
         ));
     }
     // Since 4.1, system_auth must list each data center that has nodes. The role `cassandra` logs

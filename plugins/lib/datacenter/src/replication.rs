@@ -31,6 +31,13 @@ pub struct Replication {
 }
 
 impl Replication {
+    /// Reads a keyspace's `replication` map, which has no `durable_writes`: that becomes `true`.
+    /// Returns `None` if the map has no class.
+    pub fn from_map(keyspace: &str, mut options: BTreeMap<String, String>) -> Option<Self> {
+        let class = options.remove("class")?.replace("org.apache.cassandra.locator.", "");
+        Some(Self { keyspace: keyspace.into(), class, options, durable_writes: true })
+    }
+
     /// Returns `true` for `NetworkTopologyStrategy`.
     pub fn is_per_data_center(&self) -> bool {
         self.class == NETWORK_TOPOLOGY
@@ -93,6 +100,19 @@ pub fn read(node: &Node<impl Host + Cql>, via: &CqlOptions) -> Result<Vec<Replic
     select(node, via, SELECT)
 }
 
+/// Reads one keyspace. Returns `None` if it does not exist, or is local to each node.
+///
+/// # Errors
+/// Those of [`read`].
+pub fn read_one(
+    node: &Node<impl Host + Cql>,
+    via: &CqlOptions,
+    keyspace: &str,
+) -> Result<Option<Replication>, Failure> {
+    let query = format!("{SELECT} WHERE keyspace_name = {}", quote_string(keyspace));
+    Ok(select(node, via, &query)?.pop())
+}
+
 /// Applies `change` to a keyspace's present replication, and waits until the schema has spread.
 /// Returns `false` if there was nothing to change, or the keyspace does not exist.
 ///
@@ -105,8 +125,7 @@ pub fn alter(
     change: impl FnOnce(Replication) -> Replication,
 ) -> Result<bool, Failure> {
     // The statement replaces the whole map, so an older reading could undo somebody's change.
-    let query = format!("{SELECT} WHERE keyspace_name = {}", quote_string(keyspace));
-    let Some(old) = select(node, via, &query)?.pop() else { return Ok(false) };
+    let Some(old) = read_one(node, via, keyspace)? else { return Ok(false) };
     let new = change(old.clone());
     if new != old {
         execute(node, via, &new.statement())?;
@@ -118,7 +137,10 @@ pub fn alter(
 }
 
 /// Proves that the login may alter a keyspace, with a statement that leaves it as it is.
-pub(crate) fn check_alterable(
+///
+/// # Errors
+/// Cassandra refuses the statement.
+pub fn check_alterable(
     node: &Node<impl Host + CqlChange>,
     via: &CqlOptions,
     keyspace: &Replication,
@@ -127,7 +149,11 @@ pub(crate) fn check_alterable(
     execute(node, via, &format!("ALTER KEYSPACE {name} WITH durable_writes = {durable}"))
 }
 
-pub(crate) fn await_schema(node: &Node<impl Host>) -> Result<(), Failure> {
+/// Waits until the run's node shows that all nodes agree on the schema.
+///
+/// # Errors
+/// They do not agree within five minutes.
+pub fn await_schema(node: &Node<impl Host>) -> Result<(), Failure> {
     node.wait(Condition::SchemaAgreed {}, Some(SCHEMA_TIMEOUT_MS)).map(drop)
 }
 
@@ -177,11 +203,12 @@ fn parse(rows: &CqlRows) -> Option<Vec<Replication>> {
         for (key, value) in map.as_object()? {
             options.insert(key.clone(), value.as_str()?.to_owned());
         }
-        let class = options.remove("class")?.replace("org.apache.cassandra.locator.", "");
-        let (keyspace, durable_writes) = (name.as_str()?.to_owned(), durable_writes.as_bool()?);
-        if class != "LocalStrategy" {
-            let index = keyspaces.partition_point(|other| other.keyspace < keyspace);
-            keyspaces.insert(index, Replication { keyspace, class, options, durable_writes });
+        let durable_writes = durable_writes.as_bool()?;
+        let found =
+            Replication { durable_writes, ..Replication::from_map(name.as_str()?, options)? };
+        if found.class != "LocalStrategy" {
+            let index = keyspaces.partition_point(|other| other.keyspace < found.keyspace);
+            keyspaces.insert(index, found);
         }
     }
     Some(keyspaces)

@@ -64,7 +64,8 @@ fn removal_counts_only_replicas_that_exist() {
     let remove = |old, accepts| with_removed(&keyspace("k", old), "a", accepts, &sizes);
     assert!(remove("a=3 b=3", false).unwrap_err().contains("only 2 elsewhere"));
     assert_eq!(remove("a=3 b=3", true), Ok(keyspace("k", "b=3")));
-    assert!(remove("a=3 b=0", true).unwrap_err().contains("no replica outside a"));
+    let refusal = remove("a=3 b=0", true).unwrap_err();
+    assert!(refusal.contains("no replica outside a") && refusal.ends_with("k=2 --dc b`"));
     assert_eq!(remove("a=0 b=1", false), Ok(keyspace("k", "b=1")));
 }
 
