@@ -36,7 +36,8 @@ async fn refusals_name_keyspace_rack_and_disk() {
     let env = TestEnv::from_spec(spec).await;
     env.run_cli(&["decommission"]).await.code(2).assert_stderr("did you mean `shrink`?");
     let factor = "keyspace shop has replication factor 3 in dc1, but 2 nodes would be left";
-    env.expect_line("shrink --node @2 --node @3", 3, factor).await.assert_stderr("repair again");
+    let fix = "`quorate replication set --factor shop=2 --dc dc1 ";
+    env.expect_line("shrink --node @2 --node @3", 3, factor).await.assert_stderr(fix);
     env.expect_line("shrink --node @1", 3, "keyspace shop has more replicas than racks").await;
     let asked =
         env.expect_line("shrink --node @3", 4, "if you stop here: The ring is unchanged").await;

@@ -128,8 +128,9 @@ fn check_strict(request: &LaunchRequest, jobs: &[PreparedJob]) -> Result<(), Eng
         return Ok(());
     }
     let warnings = Vec::from_iter(costly.iter().flat_map(|job| &job.warnings).cloned());
-    Err(EngineError::not_started(format!("--strict: {}", warnings.join("; ")))
-        .hint("raise the replication factor, lower --keep, or pass --accept-outage KEYSPACE"))
+    let hint = "lower --keep, pass --accept-outage KEYSPACE, or, if all nodes are up, raise the \
+                replication factor with `quorate replication set`";
+    Err(EngineError::not_started(format!("--strict: {}", warnings.join("; "))).hint(hint))
 }
 
 /// Returns the lines that the operator reads before the question.

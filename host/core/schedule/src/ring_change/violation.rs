@@ -166,9 +166,12 @@ impl ChangeViolation {
                 let nodes = if *nodes_left == 1 { "node" } else { "nodes" };
                 let fix = match is_dead {
                     true => format!("replace the node, or add --accept-fewer-replicas {keyspace}"),
-                    false => "add a node, or run `quorate repair`, lower the factor, and repair \
-                              again"
-                        .into(),
+                    false => format!(
+                        "add a node, or lower the factor with `quorate replication set --factor \
+                         {keyspace}={}{}`",
+                        nodes_left.max(&1),
+                        data_center.as_ref().map(|dc| format!(" --dc {dc}")).unwrap_or_default()
+                    ),
                 };
                 format!(
                     "keyspace {keyspace} has replication factor {factor}{place}, but {nodes_left} \
@@ -197,12 +200,20 @@ impl ChangeViolation {
                 name(node),
                 bootstrap_fix(topology, *node, keyspace)
             ),
-            Self::NoSource(node, keyspace) => format!(
-                "some data of keyspace {keyspace} on {} has no other live replica, and would be \
-                 lost. If that node is up, raise the replication factor and repair (to accept the \
-                 loss: --accept-loss {keyspace})",
-                name(node)
-            ),
+            Self::NoSource(node, keyspace) => {
+                // A change of the factor needs all nodes.
+                let fix = match topology.node(*node).status.is_up_normal() {
+                    true => format!(
+                        "Raise its factor with `quorate replication set --factor {keyspace}=N`"
+                    ),
+                    false => "Start that node if you can".into(),
+                };
+                format!(
+                    "some data of keyspace {keyspace} on {} has no other live replica, and would \
+                     be lost. {fix} (to accept the loss: --accept-loss {keyspace})",
+                    name(node)
+                )
+            }
         }
     }
 }

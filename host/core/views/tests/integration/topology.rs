@@ -240,8 +240,7 @@ fn reports_replication_status_and_schema_findings() {
     assert_one_finding(&topology, &policy, &["simple is replicated by SimpleStrategy"]);
     let found = findings_of(&topology, &policy);
     assert!(found.iter().any(|text| text.starts_with("system_auth") && text.len() < 78));
-    let fix = "ALTER KEYSPACE system_auth WITH replication = \
-               {'class': 'NetworkTopologyStrategy', 'dc1': 3, 'dc2': 3};";
+    let fix = "Raise its replication factor once all nodes are up";
     assert!(render(&topology, &policy, |view| view.text()).contains(fix));
     assert_one_finding(&topology, &policy, &["10.0.0.4 of dc1 is DN"]);
     let mut versions = topology.clone();
@@ -251,8 +250,10 @@ fn reports_replication_status_and_schema_findings() {
 
     let well = ClusterFixture::new("dc1 r1 1, dc1 r2 1, dc1 r3 1").keyspace("shop", "dc1=3");
     assert_eq!(findings_of(&well.topology(), &policy), [""; 0]);
-    let quoted = ClusterFixture::new("it's r1 3").system_keyspaces().topology();
-    assert!(render(&quoted, &policy, |view| view.text()).contains("'it''s': 3}"));
+    let quoted = ClusterFixture::new("dc1 r1 3, it's r1 2").system_keyspaces().topology();
+    let fix = "run `quorate replication set --factor system_auth=3 --dc dc1`, then \
+               `quorate replication set --factor system_auth=2 --dc 'it'\\''s'`";
+    assert!(render(&quoted, &policy, |view| view.text()).contains(fix));
 }
 
 #[test]
