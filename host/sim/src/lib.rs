@@ -59,6 +59,7 @@ mod stored_rows_tests;
 mod table_rows;
 mod tool_call_fifo;
 mod tool_reply;
+mod visible_process;
 
 pub use cluster_state::{HistoryEntry, ProcessPhase};
 pub use cql::{CqlEvent, CqlPortFault};

@@ -42,6 +42,13 @@ impl Sim {
         self.world.schema().tables.entry((keyspace.into(), name.into())).or_default().facts = facts;
     }
 
+    /// Sets a table's largest partition and its tombstones per read, as all nodes report them.
+    pub fn set_table_extremes(&self, keyspace: &str, name: &str, mebibytes: u32, tombstones: u32) {
+        let mut schema = self.world.schema();
+        let table = schema.tables.entry((keyspace.into(), name.into())).or_default();
+        (table.max_partition_mebibytes, table.tombstones_per_read) = (mebibytes, tombstones);
+    }
+
     /// A node's installation.
     ///
     /// # Panics

@@ -45,6 +45,11 @@ pub(crate) struct UserTable {
     pub(crate) index: Option<String>,
     /// `None` stands for Cassandra's default.
     pub(crate) gc_grace_seconds: Option<u32>,
+    /// `default_time_to_live`, which only the schema shows.
+    pub(crate) time_to_live: u32,
+    pub(crate) max_partition_mebibytes: u32,
+    /// The 99th percentile.
+    pub(crate) tombstones_per_read: u32,
     /// The time of its `CREATE TABLE` since 1970; zero if it has always existed.
     pub(crate) created_at: Duration,
     pub(crate) facts: SimTable,

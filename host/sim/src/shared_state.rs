@@ -21,6 +21,7 @@ use crate::schema::{PlacedKeyspace, Schema};
 use crate::seeded_rng::{SeededRng, uuid_text};
 use crate::sim_spec::{SimRelease, SimSpec};
 use crate::stored_rows;
+use crate::{path_shims, visible_process};
 
 /// Commands that are remembered per node; older ones are only counted.
 const REMEMBERED_COMMANDS: usize = 1000;
@@ -146,6 +147,10 @@ impl World {
             {
                 self.with_access(*node, |access| access.jmx.close());
             }
+            if self.spec.shows_processes && cluster.node(entry.1).phase == ProcessPhase::Down {
+                // The files are gone once the simulation has ended.
+                let _ = visible_process::hide(&path_shims::proc(&self.root, entry.1));
+            }
             self.node_changed[entry.1].notify_waiters();
             // Nobody needs to listen.
             let _ = self.events.send(*entry);
@@ -204,6 +209,16 @@ impl World {
             lock(&self.versions)[node] = config.version;
             let joins = disk.jvm_property(config.version, "join_ring");
             cluster.node_mut(node).awaits_join = joins.as_deref() == Some("false");
+            let proc = self.spec.shows_processes.then(|| path_shims::proc(&self.root, node));
+            if let Some(Err(error)) =
+                proc.map(|it| visible_process::show(&it, disk, config.version))
+            {
+                cluster.log(
+                    node,
+                    "ERROR",
+                    format!("the simulator cannot show the process: {error}"),
+                );
+            }
         }
         let state = cluster.node_mut(node);
         (state.launch_fails, state.ring.launched_with) = (config.is_none(), config);

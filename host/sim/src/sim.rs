@@ -414,11 +414,18 @@ fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
         let (spec, version) = (&world.spec, world.spec.version_of(node));
         path_shims::install_java(&world.root, node, version)?;
         let disk = NodeDisk::new(path_shims::cassandra(&world.root, node), spec)?;
+        let proc = path_shims::proc(&world.root, node);
+        if spec.shows_processes {
+            crate::visible_process::write_kernel_files(&proc)?;
+        }
         if node < spec.node_count() {
             let (member, seed) = (&world.machines[node], world.machines[0].address.to_string());
             disk.install(spec, version)?;
             disk.configure(spec, member, &seed)?;
             configs.push(disk.launch_with_data(&member.host_id)?);
+            if spec.shows_processes {
+                crate::visible_process::show(&proc, &disk, version)?;
+            }
         } else if spec.spares_installed {
             disk.install(spec, version)?;
             disk.write_stock_configuration()?;

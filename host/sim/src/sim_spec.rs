@@ -54,6 +54,9 @@ pub struct SimSpec {
     /// Whether CQL reads and writes the SSTables of `customers` and `orders`; this needs
     /// `data_directories`. Otherwise those files name their node, and CQL keeps rows in memory.
     pub stores_rows: bool,
+    /// Whether `/proc` shows each running Cassandra and the kernel's limits; this needs
+    /// `data_directories`. Otherwise a machine hides its processes, as `hidepid` does.
+    pub shows_processes: bool,
     /// The number of tables in each user keyspace beside those two, named from `extra_1` on.
     pub extra_tables: usize,
 }
@@ -274,6 +277,7 @@ impl SimSpec {
             spares: 0,
             spares_installed: true,
             stores_rows: false,
+            shows_processes: false,
             extra_tables: 0,
         }
     }

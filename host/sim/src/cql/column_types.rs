@@ -9,6 +9,7 @@ use crate::seeded_rng::uuid_text;
 pub(super) enum CqlType {
     Bigint = 0x02,
     Boolean = 0x04,
+    Double = 0x07,
     Int = 0x09,
     Uuid = 0x0c,
     Text = 0x0d,
@@ -94,6 +95,7 @@ impl CqlType {
         Some(match self {
             Self::Bigint => text.parse::<i64>().ok()?.to_be_bytes().to_vec(),
             Self::Boolean => vec![u8::from(text == "true")],
+            Self::Double => text.parse::<f64>().ok()?.to_be_bytes().to_vec(),
             Self::Int => text.parse::<i32>().ok()?.to_be_bytes().to_vec(),
             Self::Uuid | Self::Timeuuid => {
                 u128::from_str_radix(&text.replace('-', ""), 16).ok()?.to_be_bytes().to_vec()

@@ -2,10 +2,12 @@
 use super::body_codec::{BodyReader, BodyWriter};
 use super::column_types::{CellValue, CqlType, scalar};
 use super::error_response::ErrorResponse;
-use super::statement_parser::{DataStatement, Literal, SelectStatement, Statement, TableName};
+use super::statement_parser::{
+    DataStatement, Filter, Literal, SelectStatement, Statement, TableName,
+};
 use super::table_contents::QueryContext;
 use super::table_schemas::SystemTable;
-use super::{admin_statements, describe_schema, user_statements};
+use super::{admin_statements, describe_schema, settings_table, user_statements};
 use crate::roles::AUTH_KEYSPACE;
 use crate::schema::UserTable;
 
@@ -21,6 +23,10 @@ const SET_KEYSPACE: i32 = 3;
 const ONE_TABLE: i32 = 0x01;
 const MORE_PAGES: i32 = 0x02;
 const NO_METADATA: i32 = 0x04;
+
+const NEEDS_FILTERING: &str = "Cannot execute this query as it might involve data filtering and \
+    thus may have unpredictable performance. If you want to execute this query despite the \
+    performance unpredictability, use ALLOW FILTERING";
 
 pub(super) struct QueryRequest<'a> {
     pub(super) statement: &'a str,
@@ -96,8 +102,20 @@ impl<'a> QueryRequest<'a> {
                 let (columns, rows) = describe_schema::describe(context)?;
                 Ok(self.page(&("system".into(), "describe".into()), &columns, rows, |cells| cells))
             }
-            DataStatement::CreateTable { table, columns, comment, gc_grace_seconds } => {
-                let new = UserTable { columns, comment, gc_grace_seconds, ..UserTable::default() };
+            DataStatement::CreateTable {
+                table,
+                columns,
+                comment,
+                gc_grace_seconds,
+                time_to_live,
+            } => {
+                let new = UserTable {
+                    columns,
+                    comment,
+                    gc_grace_seconds,
+                    time_to_live,
+                    ..UserTable::default()
+                };
                 user_statements::create_table(context, &full_name(table)?, new)
             }
             DataStatement::CreateKeyspace { name, replication } => {
@@ -142,6 +160,28 @@ impl<'a> QueryRequest<'a> {
                 Literal::Number(number) => scalar(number),
             };
             rows.retain(|row| (table.cell)(context, *row, name).into_text() == wanted);
+        }
+        match &select.filter {
+            None => {}
+            Some(Filter::OneOf(column, names)) if name.1 == "settings" && column == "name" => {
+                let names = Vec::from_iter(names.iter().map(String::as_str));
+                rows = settings_table::rows_named(context, &names);
+            }
+            Some(Filter::OneOf(..)) => {
+                return Err(ErrorResponse::Invalid(
+                    "the simulator has IN only for settings".into(),
+                ));
+            }
+            Some(Filter::Above(..)) if !select.allows_filtering => {
+                return Err(ErrorResponse::Invalid(NEEDS_FILTERING.into()));
+            }
+            Some(Filter::Above(column, limit)) => {
+                let (column, _) = table.column(column)?;
+                rows.retain(|row| {
+                    matches!((table.cell)(context, *row, column).into_text(),
+                        CellValue::One(text) if text.parse().is_ok_and(|it: i64| it > *limit))
+                });
+            }
         }
         rows.truncate(select.limit);
         let cells = |row| columns.iter().map(|it| (table.cell)(context, row, it.0)).collect();

@@ -1,4 +1,5 @@
-//! `system_views.settings`: the yaml that a node's process has started with, over the defaults.
+//! `system_views.settings`: the yaml that a node's process has started with, over the defaults,
+//! and with the changes of nodetool.
 use std::collections::BTreeMap;
 
 use super::column_types::{CellValue, scalar};
@@ -7,10 +8,12 @@ use crate::sim_spec::SimRelease;
 
 type Settings = BTreeMap<String, String>;
 
-const DEFAULTS: [(&str, &str); 9] = [
+const DEFAULTS: [(&str, &str); 11] = [
     ("auto_bootstrap", "true"),
+    ("auto_snapshot", "true"),
     ("concurrent_reads", "32"),
     ("concurrent_writes", "32"),
+    ("disk_failure_policy", "ignore"),
     ("endpoint_snitch", "GossipingPropertyFileSnitch"),
     ("hinted_handoff_enabled", "true"),
     ("native_transport_port", "9042"),
@@ -34,8 +37,21 @@ pub(super) fn rows(context: &QueryContext<'_>) -> Settings {
     if let Some(disk) = context.world.disks.get(context.node) {
         settings.extend(disk.loaded_settings());
     }
+    let state = context.cluster.node(context.node);
+    settings
+        .extend(state.handoff.map(|is_on| ("hinted_handoff_enabled".into(), is_on.to_string())));
+    if let Some(limit) = state.compaction_throughput {
+        settings.remove("compaction_throughput");
+        settings.insert("compaction_throughput_mb_per_sec".into(), limit.to_string());
+    }
     add_renamed(&mut settings, context.world.version_of(context.node));
     settings
+}
+
+/// Returns the keys of the rows with these names, and builds the table only once for that.
+pub(super) fn rows_named(context: &QueryContext<'_>, names: &[&str]) -> Vec<usize> {
+    let all = rows(context).into_keys().enumerate();
+    all.filter(|(_, name)| names.contains(&name.as_str())).map(|(row, _)| row).collect()
 }
 
 pub(super) fn cell(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {

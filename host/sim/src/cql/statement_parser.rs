@@ -12,13 +12,23 @@ pub(super) enum Literal {
     Text(String),
 }
 
-/// `SELECT a, b|* FROM table [WHERE column = constant] [LIMIT n]`.
+/// A restriction that only the virtual tables take.
+pub(super) enum Filter {
+    /// `column IN (constant, …)`.
+    OneOf(String, Vec<String>),
+    /// `column > number`.
+    Above(String, i64),
+}
+
+/// `SELECT a, b|* FROM table [WHERE column = constant|filter] [LIMIT n] [ALLOW FILTERING]`.
 pub(super) struct SelectStatement {
     /// `None` stands for `*`.
     pub(super) columns: Option<Vec<String>>,
     pub(super) table: TableName,
     pub(super) condition: Option<(String, Literal)>,
+    pub(super) filter: Option<Filter>,
     pub(super) limit: usize,
+    pub(super) allows_filtering: bool,
 }
 
 /// A statement, taken apart.
@@ -85,6 +95,7 @@ pub(super) enum DataStatement {
         columns: Vec<(String, UserType)>,
         comment: String,
         gc_grace_seconds: Option<u32>,
+        time_to_live: u32,
     },
 }
 
@@ -274,13 +285,31 @@ impl Parser<'_> {
             if self.expect("*").is_some() { None } else { Some(self.list(",", Self::name)?) };
         self.expect("from")?;
         let table = self.table()?;
-        let condition =
-            if self.expect("where").is_some() { Some(self.assignment()?) } else { None };
+        let (mut condition, mut filter) = (None, None);
+        if self.expect("where").is_some() {
+            let column = self.name()?;
+            if self.expect("=").is_some() {
+                condition = Some((column, self.literal()?));
+            } else {
+                table.0.as_ref().filter(|keyspace| *keyspace == "system_views")?;
+                filter = Some(self.filter(column)?);
+            }
+        }
         let limit = match self.expect("limit") {
             Some(()) => self.number()?.try_into().ok().filter(|limit| *limit > 0)?,
             None => usize::MAX,
         };
-        Some(SelectStatement { columns, table, condition, limit })
+        let allows_filtering = self.expect("allow filtering").is_some();
+        Some(SelectStatement { columns, table, condition, filter, limit, allows_filtering })
+    }
+
+    fn filter(&mut self, column: String) -> Option<Filter> {
+        if self.expect(">").is_some() {
+            return Some(Filter::Above(column, self.number()?));
+        }
+        self.expect("in (")?;
+        let values = self.list(",", Self::text)?;
+        self.expect(")").map(|()| Filter::OneOf(column, values))
     }
 
     fn delete(&mut self) -> Option<DataStatement> {
@@ -333,7 +362,7 @@ impl Parser<'_> {
             columns.push(self.column()?);
         }
         self.expect(")")?;
-        let (mut comment, mut gc_grace_seconds) = (String::new(), None);
+        let (mut comment, mut gc_grace_seconds, mut time_to_live) = (String::new(), None, 0);
         if self.expect("with").is_some() {
             for (name, value) in self.list("and", Self::assignment)? {
                 match (name.as_str(), value) {
@@ -341,11 +370,13 @@ impl Parser<'_> {
                     ("gc_grace_seconds", Literal::Number(seconds)) => {
                         gc_grace_seconds = Some(i32::try_from(seconds).ok()?.try_into().ok()?);
                     }
-                    ("default_time_to_live", Literal::Number(_)) => {}
+                    ("default_time_to_live", Literal::Number(seconds)) => {
+                        time_to_live = i32::try_from(seconds).ok()?.try_into().ok()?;
+                    }
                     _ => return None,
                 }
             }
         }
-        Some(DataStatement::CreateTable { table, columns, comment, gc_grace_seconds })
+        Some(DataStatement::CreateTable { table, columns, comment, gc_grace_seconds, time_to_live })
     }
 }

@@ -139,8 +139,16 @@ pub(super) fn table(context: &QueryContext<'_>, row: usize, column: &str) -> Cel
             CellValue::Many(["compound"].into_iter().chain(counter).map(Into::into).collect())
         }
         "mebibytes" => scalar(facts.bytes.div_ceil(1 << 20)),
+        "partition_mebibytes" => scalar(user_table.map_or(0, |it| it.max_partition_mebibytes)),
+        "p99th" => scalar(user_table.map_or(0, |it| it.tombstones_per_read)),
+        "default_time_to_live" => scalar(user_table.map_or(0, |it| it.time_to_live)),
         _ => scalar(gc_grace_seconds),
     }
+}
+
+/// Returns a cell of `max_partition_size`, whose columns are named as those of `disk_usage`.
+pub(super) fn partition(context: &QueryContext<'_>, row: usize, column: &str) -> CellValue {
+    table(context, row, if column == "mebibytes" { "partition_mebibytes" } else { column })
 }
 
 /// Returns a UUID of version 1 for a user table, and one of version 3 for a system table.

@@ -1,6 +1,6 @@
 //! The system tables of each release, with the relevant columns, named and typed as on real nodes.
 use super::column_types::CqlType::{
-    Bigint, Boolean, Inet, Int, List, Map, Set, Text, Timeuuid, Uuid,
+    Bigint, Boolean, Double, Inet, Int, List, Map, Set, Text, Timeuuid, Uuid,
 };
 use super::column_types::{CellValue, CqlType};
 use super::error_response::ErrorResponse;
@@ -73,6 +73,7 @@ const TABLES: &[Column] = &[
     ("table_name", Text),
     ("comment", Text),
     ("compaction", Map),
+    ("default_time_to_live", Int),
     ("flags", Set),
     ("gc_grace_seconds", Int),
     ("id", Uuid),
@@ -88,6 +89,8 @@ const VIEWS: &[Column] = &[
 
 const DISK_USAGE: &[Column] =
     &[("keyspace_name", Text), ("table_name", Text), ("mebibytes", Bigint)];
+
+const TOMBSTONES: &[Column] = &[("keyspace_name", Text), ("table_name", Text), ("p99th", Double)];
 
 const THREAD_POOLS: &[Column] = &[
     ("name", Text),
@@ -214,6 +217,14 @@ impl SystemTable {
             ),
             "disk_usage" => {
                 Self::new(DISK_USAGE, table_contents::table_rows(context), table_contents::table)
+            }
+            "max_partition_size" => Self::new(
+                DISK_USAGE,
+                table_contents::table_rows(context),
+                table_contents::partition,
+            ),
+            "tombstones_per_read" => {
+                Self::new(TOMBSTONES, table_contents::table_rows(context), table_contents::table)
             }
             "settings" => {
                 Self::new(SETTINGS, 0..settings_table::rows(context).len(), settings_table::cell)

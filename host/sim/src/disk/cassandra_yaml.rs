@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::sim_spec::SimRelease;
 
 /// The keys of every release. A real node knows hundreds more.
-const KEYS: [&str; 30] = [
+const KEYS: [&str; 31] = [
     "allocate_tokens_for_keyspace",
     "authenticator",
     "authorizer",
@@ -23,6 +23,7 @@ const KEYS: [&str; 30] = [
     "concurrent_reads",
     "concurrent_writes",
     "data_file_directories",
+    "disk_failure_policy",
     "endpoint_snitch",
     "hinted_handoff_enabled",
     "hints_directory",

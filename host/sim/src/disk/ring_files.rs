@@ -101,6 +101,17 @@ impl NodeDisk {
         rest.split([' ', '"']).next().map(str::to_owned)
     }
 
+    /// Returns the options that the start script takes from the options file and from the plain
+    /// assignments of `cassandra-env.sh`.
+    pub(crate) fn jvm_options(&self, version: SimRelease) -> Vec<String> {
+        let (options, script) = (jvm_options_file(version), "cassandra-env.sh");
+        let options = self.conf_lines(options).into_iter().filter(|line| line.starts_with('-'));
+        let added =
+            self.conf_lines(script).into_iter().filter(|line| line.starts_with("JVM_OPTS="));
+        let text = Vec::from_iter(options.chain(added)).join(" ");
+        text.split([' ', '"']).filter(|word| word.starts_with('-')).map(str::to_owned).collect()
+    }
+
     fn max_heap_bytes(&self, version: SimRelease) -> Option<u64> {
         let lines = self.conf_lines(jvm_options_file(version));
         let size = lines.iter().rev().find_map(|line| line.trim().strip_prefix("-Xmx"))?;
