@@ -1,4 +1,4 @@
-"""Measures `doctor` and whole jobs on large simulated clusters. README.md has the method."""
+"""Measures `doctor`, reports and whole jobs on large simulated clusters. README.md has the method."""
 from __future__ import annotations
 
 import argparse
@@ -27,10 +27,17 @@ Layout = tuple[int, int, int]
 DOCTOR_LAYOUT = (2, 6, 84)
 JOB_DCS, JOB_RACKS = 3, 10
 JOB_SIZES = [750, 3000]
+REPORT_SIZE = 1020
+# The most that a report may take, as a multiple of `run true`.
+REPORT_TARGET = 2
+# The exit code of a job with findings.
+HAS_FINDINGS = 6
 # The limit of `demo --nodes`.
 MAX_RACK_SIZE = 100
 # The lines in which a job counts its JVMs, or reports a fallback.
 READ_REPORT = re.compile(r"reading the nodes started .*|using .* instead of (?:JMX|CQL): .*")
+# The lines in which a report says that it has done only a part of its work.
+UNREAD = re.compile(r"^not checked.*|^warning: on .* unknown.*", re.MULTILINE)
 # One program for each check of `doctor`: clock, user, disk space, inodes, a private and writable
 # directory, detaching, the service, and Cassandra's version.
 DOCTOR_FLOOR = (
@@ -69,11 +76,12 @@ class Simulator:
     def measure(self, name: str, words: list[object]) -> Cost:
         before = others_cpu()
         taken = measure(words, self.environment, self.output, LIMIT)
-        if taken.code != 0:
+        if taken.code not in (0, HAS_FINDINGS):
             raise Missing(f"{name} ended with {taken.code}: {self.output.read_text(errors='replace')[-3000:]}")
         cost = Cost(taken.seconds, taken.cpu, others_cpu() - before, taken.peak_bytes / 2**20)
         print(f"  {name}: {cost}", flush=True)
-        for line in READ_REPORT.findall(self.output.read_text(errors="replace")):
+        output = self.output.read_text(errors="replace")
+        for line in READ_REPORT.findall(output) + UNREAD.findall(output):
             print(f"    {line}", flush=True)
         return cost
 
@@ -145,11 +153,26 @@ def jobs(quorate: Path, name: str, words: list[str], runs: int, sizes: list[int]
         )
 
 
+def reports(quorate: Path, runs: int, nodes: int) -> None:
+    """Runs `run true`, `drift` and `advise` in turns, so that each ratio comes from one moment."""
+    commands = [JOBS["run"][1], ["drift"], ["advise"]]
+    with simulator(quorate, (JOB_DCS, JOB_RACKS, nodes // (JOB_DCS * JOB_RACKS))) as cluster:
+        for words in commands:
+            # Compiles the plugin.
+            cluster.run("plan", *words)
+        rounds = [[cluster.run(*words) for words in commands] for _ in range(runs)]
+    print(f"run true on {nodes} nodes: {median([costs[0] for costs in rounds])}")
+    for index, (name, *_) in enumerate(commands[1:], 1):
+        ratio = statistics.median(costs[index].seconds / costs[0].seconds for costs in rounds)
+        print(f"{name} on {nodes} nodes: {median([costs[index] for costs in rounds])}")
+        print(f"{name} takes {ratio:.2f} times as long as run true; the target is {REPORT_TARGET}", flush=True)
+
+
 JOBS = {
     "run": ("true", ["run", *AT_ONCE, "--command", "true"]),
     "restart": ("restart", ["restart", "--dc-parallel", "--stable", "2s"]),
 }
-PARTS = ["doctor", *JOBS]
+PARTS = ["doctor", "reports", *JOBS]
 
 
 def main() -> None:
@@ -160,17 +183,22 @@ def main() -> None:
     parser.add_argument(
         "--nodes", type=int, nargs="+", default=JOB_SIZES, help="cluster sizes for the jobs (default: %(default)s)"
     )
+    parser.add_argument(
+        "--report-nodes", type=int, default=REPORT_SIZE, help="cluster size for the reports (default: %(default)s)"
+    )
     args = parser.parse_args()
     racks = JOB_DCS * JOB_RACKS
     if args.runs < 1:
         parser.error("--runs must be at least 1")
-    if any(nodes % racks or not 0 < nodes <= racks * MAX_RACK_SIZE for nodes in args.nodes):
-        parser.error(f"--nodes takes multiples of {racks}, up to {racks * MAX_RACK_SIZE}")
+    if any(nodes % racks or not 0 < nodes <= racks * MAX_RACK_SIZE for nodes in [*args.nodes, args.report_nodes]):
+        parser.error(f"--nodes and --report-nodes take multiples of {racks}, up to {racks * MAX_RACK_SIZE}")
     # A terminated benchmark stops its simulator, as an interrupted one does.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     for name in [args.only] if args.only else PARTS:
         if name in JOBS:
             jobs(args.quorate.absolute(), *JOBS[name], args.runs, args.nodes)
+        elif name == "reports":
+            reports(args.quorate.absolute(), args.runs, args.report_nodes)
         else:
             doctor(args.quorate.absolute(), args.runs)
 

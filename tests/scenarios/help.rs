@@ -50,7 +50,7 @@ async fn dry_run_prints_the_plan_and_canary_does_one_node() {
     let plan = env.run_cli(&words.iter().map(String::as_str).collect::<Vec<_>>()).await.code(0);
     let dry = env.run_job("restart", &["--dry-run"]).await.code(0);
     assert!(dry.out.starts_with(&plan.out) && !plan.out.contains("not checked"), "{}", dry.out);
-    dry.assert_stdout("not checked  the command's own steps");
+    dry.assert_stdout("not checked  the command's real work");
     env.run_cli(&["show", "last"]).await.code(3);
 
     let count = || (0..3).filter(|node| env.sim.home(*node).join("ran").exists()).count();

@@ -3,6 +3,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod logic;
+mod pending;
 
 pub use logic::{manifest, plan, run};
 

@@ -1,8 +1,10 @@
 //! The steps of `restart`: close clients' connections, drain, stop, start, wait until healthy.
+use crate::pending;
+use quorate_lifecycle::Paths;
 use quorate_sdk::{
-    Args, ArgumentKind, CommandHelp, Failure, Healthy, HelpGroup, Host, Impact, Manifest, Node,
-    Outcome, PlanContext, PlanDocument, Purpose, ServiceCommand, ServiceControl, ServiceStep,
-    argument,
+    Args, ArgumentKind, CommandHelp, Cql, Failure, Healthy, HelpGroup, Host, Impact, Manifest,
+    Node, Outcome, PeerFiles, PeerScript, PlanContext, PlanDocument, Purpose, ServiceCommand,
+    ServiceControl, ServiceStep, Stage, argument,
 };
 
 /// Returns the manifest of `restart`.
@@ -16,7 +18,10 @@ pub fn manifest() -> Manifest {
                 ArgumentKind::Duration,
                 "Fail if a node is not healthy this long after startup",
             ),
+            Paths::argument(),
         ],
+        dry_run_stages: vec![pending::STAGE.into()],
+        optional_cql: true,
         gates: vec!["new-process".into()],
         help: help(),
         roles: Some(Vec::new()),
@@ -41,22 +46,39 @@ fn help() -> CommandHelp {
         .with_offer(Purpose::RestartNode, &[])
 }
 
-/// Validates the arguments and returns the default plan of one stage.
+/// Validates the arguments and returns the default plan of one stage. A dry run gets its check.
 ///
 /// # Errors
 /// The arguments are invalid.
 pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
-    ServiceCommand::from_args(&Args::new(context.arguments.clone()))?;
-    Ok(PlanDocument::default())
+    let args = Args::new(context.arguments.clone());
+    ServiceCommand::from_args(&args)?;
+    Paths::check(&args)?;
+    if !context.dry_run {
+        return Ok(PlanDocument::default());
+    }
+    let check = Stage::at_once(pending::STAGE, "Compare the files with the running settings");
+    Ok(PlanDocument { stages: vec![Stage { impact: Some(Impact::None), ..check }] })
 }
 
-/// Restarts one node. A node that is down already is started: there is nothing to drain, and that
-/// its service can't be stopped is only logged.
+/// Restarts one node, or checks it in a dry run.
 ///
 /// # Errors
 /// The step that failed. After the drain, the message says that the node is drained, after the stop
 /// that it is stopped.
-pub fn run<H: Host + ServiceControl>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
+pub fn run<H: Host + ServiceControl + PeerScript + PeerFiles + Cql>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Outcome, Failure> {
+    match node.context().stage.as_str() {
+        pending::STAGE => Ok(pending::check(node, args)),
+        _ => restart(node, args),
+    }
+}
+
+/// Restarts one node. A node that is down already is started: there is nothing to drain, and that
+/// its service can't be stopped is only logged.
+fn restart<H: Host + ServiceControl>(node: &Node<H>, args: &Args) -> Result<Outcome, Failure> {
     node.host().control_service(ServiceStep::Stop { drain: !args.flag("no-drain")? })?;
     node.start_cassandra()?;
 

@@ -6,7 +6,7 @@ use quorate_sdk::{
 use serde_json::json;
 
 fn run(node: &Node<Scripted>, args: &Args) -> Result<Outcome, Failure> {
-    super::run(&quorate_service::testing::expand_service(node, args)?, args)
+    restart(&quorate_service::testing::expand_service(node, args)?, args)
 }
 
 fn healthy() -> Reply {
@@ -267,6 +267,13 @@ fn plan_rejects_service_without_verb() {
         };
         assert_eq!(plan(&context).unwrap_err().code, "usage", "{wrong}");
     }
+}
+
+#[test]
+fn only_a_dry_run_compares_settings() {
+    let stages = |dry_run| plan(&PlanContext { dry_run, ..Default::default() }).unwrap().stages;
+    assert_eq!(stages(false), []);
+    assert_eq!(stages(true)[0].name, manifest().dry_run_stages[0]);
 }
 
 #[test]

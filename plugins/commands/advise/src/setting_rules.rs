@@ -1,0 +1,167 @@
+//! The rules about one node's settings and JVM options.
+use crate::{
+    rule::Rule,
+    verdicts::{NODES, Verdicts, shell_word},
+};
+use quorate_drift::{Configuration, Part, Value};
+use quorate_lifecycle::{
+    Release,
+    settings::{Support, advice, support},
+};
+use quorate_sdk::NodeFacts;
+
+/// The settings that the rules need.
+pub(crate) const NAMES: [&str; 7] = [
+    "authenticator",
+    "auto_snapshot",
+    "commit_failure_policy",
+    "disk_failure_policy",
+    "hinted_handoff_enabled",
+    "max_hint_window",
+    "max_hint_window_in_ms",
+];
+
+/// A value of a setting that breaks a rule.
+struct HarmfulValue {
+    rule: Rule,
+    key: &'static str,
+    values: &'static [&'static str],
+    consequence: &'static str,
+    better: &'static str,
+}
+
+const NO_HINTS: &str = "a replica that is down for a moment misses writes until the next repair";
+const HARMFUL_VALUES: [HarmfulValue; 6] = [
+    HarmfulValue {
+        rule: Rule::AutoSnapshot,
+        key: "auto_snapshot",
+        values: &["false"],
+        consequence: "a TRUNCATE or DROP cannot be undone",
+        better: "true",
+    },
+    HarmfulValue {
+        rule: Rule::HintsOff,
+        key: "hinted_handoff_enabled",
+        values: &["false"],
+        consequence: NO_HINTS,
+        better: "true",
+    },
+    HarmfulValue {
+        rule: Rule::HintsOff,
+        key: "max_hint_window",
+        values: &["0"],
+        consequence: NO_HINTS,
+        better: "3h",
+    },
+    HarmfulValue {
+        rule: Rule::HintsOff,
+        key: "max_hint_window_in_ms",
+        values: &["0"],
+        consequence: NO_HINTS,
+        better: "10800000",
+    },
+    HarmfulValue {
+        rule: Rule::DiskFailurePolicy,
+        key: "disk_failure_policy",
+        values: &["ignore", "best_effort"],
+        consequence: "a node with a broken disk keeps serving, with errors or old data",
+        better: "stop",
+    },
+    HarmfulValue {
+        rule: Rule::DiskFailurePolicy,
+        key: "commit_failure_policy",
+        values: &["ignore"],
+        consequence: "a node keeps taking writes although its commit log fails",
+        better: "stop",
+    },
+];
+
+pub(crate) fn check(found: &Configuration, facts: &NodeFacts, verdicts: &mut Verdicts) {
+    check_values(found, verdicts);
+    check_keys(found, facts, verdicts);
+    check_replace_address(found, facts, verdicts);
+}
+
+/// A value is a fault in the process, and also in the file, which the next start reads.
+fn check_values(found: &Configuration, verdicts: &mut Verdicts) {
+    for HarmfulValue { rule, key, values, consequence, better } in HARMFUL_VALUES {
+        let Some(setting) = found.settings.get(key) else { continue };
+        let harmful = |side: &Value| {
+            values.iter().find(|value| side.text().is_some_and(|it| it.eq_ignore_ascii_case(value)))
+        };
+        let (value, fix) = match (harmful(&setting.file), harmful(&setting.running)) {
+            (Some(value), _) => (value, format!("quorate configure --set {key}={better}")),
+            (None, Some(value)) if key == "hinted_handoff_enabled" => {
+                (value, "quorate run --command 'nodetool enablehandoff'".into())
+            }
+            (None, Some(value)) => (value, "quorate restart".into()),
+            (None, None) => continue,
+        };
+        let evidence = format!("file: {}, running: {}", setting.file, setting.running);
+        let problem = format!("{key} is {value}, so {consequence}");
+        verdicts.fault(rule, key, problem, evidence, format!("`{fix} {NODES}`"));
+    }
+    if let Some(gap) = found.gaps.iter().find(|gap| gap.part == Part::RunningSettings) {
+        let rules = [Rule::AutoSnapshot, Rule::HintsOff, Rule::DiskFailurePolicy];
+        let why = format!("only the file was read: {}", gap.why);
+        match gap.is_permanent {
+            true => verdicts.skip_always(&rules, &why),
+            false => verdicts.skip(&rules, why),
+        }
+    }
+}
+
+fn check_keys(found: &Configuration, facts: &NodeFacts, verdicts: &mut Verdicts) {
+    let release = match Release::of(facts) {
+        Ok(release) => release,
+        Err(failure) => return verdicts.skip(&[Rule::UnknownSetting], failure.message),
+    };
+    let mut has_doubt = false;
+    for key in found.yaml.keys() {
+        match support(key, &release) {
+            Support::Accepted => {}
+            Support::Doubtful | Support::NoTable => has_doubt = true,
+            Support::Rejected => verdicts.fault(
+                Rule::UnknownSetting,
+                key,
+                format!("Cassandra will not start again, because it does not know {key}"),
+                format!(
+                    "line {}{}",
+                    found.yaml.line(key).unwrap_or(0),
+                    advice(key, release.line())
+                ),
+                format!("`quorate configure --unset {} {NODES}`", shell_word(key)),
+            ),
+        }
+    }
+    if has_doubt {
+        let why = format!("quorate does not know all settings of {release}");
+        verdicts.skip_always(&[Rule::UnknownSetting], &why);
+    }
+}
+
+fn check_replace_address(found: &Configuration, facts: &NodeFacts, verdicts: &mut Verdicts) {
+    if let Some(gap) = found.gaps.iter().find(|gap| gap.part == Part::JvmFiles) {
+        verdicts.skip(&[Rule::ReplaceAddress], &gap.why);
+    }
+    // A node that is still joining needs the option.
+    if facts.state.0.ends_with('J') {
+        return;
+    }
+    for (name, consequence) in [
+        ("-Dcassandra.replace_address", "Cassandra will not start again"),
+        ("-Dcassandra.replace_address_first_boot", "a start with an empty disk replaces a node"),
+    ] {
+        let Some(setting) = found.settings.get(name) else { continue };
+        if matches!(setting.file, Value::Unset | Value::Unknown) {
+            continue;
+        }
+        let fix = match setting.source.ends_with(".options") {
+            true => format!("`quorate configure --unset={name} {NODES}`"),
+            false => format!("delete the option from {}", setting.source),
+        };
+        let problem = format!("{name} is left over, so {consequence}");
+        let evidence = format!("{} in {}", setting.file, setting.source);
+        verdicts.fault(Rule::ReplaceAddress, "", problem, evidence, fix);
+    }
+}

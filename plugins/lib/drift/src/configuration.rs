@@ -1,0 +1,184 @@
+//! Reads the configuration of one node.
+use crate::{
+    Setting, Value, jvm_options,
+    location::{self, RACK_FILE},
+    yaml_copy,
+    yaml_settings::{RunningValues, YAML, YamlSettings},
+};
+use quorate_confedit::Yaml;
+use quorate_lifecycle::{Line, Paths, Release, ScriptReport};
+use quorate_sdk::{Args, Cql, Failure, Host, Node, NodeFactsExt, PeerFiles, PeerScript};
+use std::collections::BTreeMap;
+
+/// Eleven times the cassandra.yaml that 5.0 ships.
+const MAX_YAML_BYTES: u64 = 1 << 20;
+/// The start of a process and the change of a file are both known only in whole seconds.
+const START_DOUBT_SECONDS: u64 = 2;
+const NOT_RUNNING: &str = "the node is down";
+
+/// A part of a node's configuration that can be unreadable by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// The values of `cassandra.yaml` in the process.
+    RunningSettings,
+    /// The command line of the process.
+    Process,
+    /// The files with JVM options.
+    JvmFiles,
+    /// `cassandra-rackdc.properties`.
+    RackFile,
+}
+
+/// A part that was not read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Gap {
+    /// The part.
+    pub part: Part,
+    /// The reason, for people.
+    pub why: String,
+    /// The node's release cannot show the part, so no later run will read it.
+    pub is_permanent: bool,
+}
+
+impl core::fmt::Display for Gap {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        let part = match self.part {
+            Part::RunningSettings => "the running settings",
+            Part::Process => "the running JVM options",
+            Part::JvmFiles => "the files' JVM options",
+            Part::RackFile => "the rack file's settings",
+        };
+        write!(f, "{part} are unknown: {}", self.why)
+    }
+}
+
+/// The configuration of one node. It has no `Debug`, since the file holds passwords.
+#[non_exhaustive]
+pub struct Configuration {
+    /// The settings by name. The names of JVM options begin with `-`.
+    pub settings: BTreeMap<String, Setting>,
+    /// The parts that were not read.
+    pub gaps: Vec<Gap>,
+    /// The node's paths. `home` and `log` may be missing.
+    pub paths: Paths,
+    /// The node's `cassandra.yaml`. Its comments, and members of maps that are no setting here, may
+    /// be missing or replaced.
+    pub yaml: Yaml,
+    /// The output of the script.
+    pub report: ScriptReport,
+    /// The times on quorate's clock just before and after the script.
+    pub script_ms: (u64, u64),
+}
+
+/// Returns the script that [`Configuration::read`] runs, with `more` at its end.
+pub(crate) fn script(more: &str) -> String {
+    let (process, options) = (include_str!("find_process.sh"), include_str!("options.sh"));
+    // Only the functions of that script are wanted. Its step `position` does nothing without
+    // candidates.
+    let (before, after) =
+        ("conf_dir=$1 state=$2\nset -- position ''\n", "set -- \"$conf_dir\" \"$state\"\n");
+    let text =
+        [before, Paths::SCRIPT, after, process, &yaml_copy::script(), options, more].concat();
+    // Each node's copy is journalled.
+    let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with("# "));
+    lines.flat_map(|line| [line, "\n"]).collect()
+}
+
+impl Configuration {
+    /// Reads the current node, whose Cassandra may be down. No call takes a lock or leaves a file.
+    ///
+    /// `only` has the wanted keys of `cassandra.yaml`, and is empty for all; a renamed key needs
+    /// both names. `more` is shell code for the end of the script. It can use `$yaml`, `$storage`,
+    /// `$proc`, `$report`, and `$process`, which is empty if none was found. With `more`, the
+    /// files' times are not read, so a removed JVM option is not pending.
+    ///
+    /// # Errors
+    /// The node cannot be reached, or its `cassandra.yaml` cannot be found or read. The code is
+    /// `yaml` if the file is not valid YAML.
+    pub fn read<H: Host + PeerScript + PeerFiles + Cql>(
+        node: &Node<H>,
+        args: &Args,
+        only: &[String],
+        more: &str,
+    ) -> Result<Self, Failure> {
+        let (facts, host) = (node.facts(), node.host());
+        let state = if facts.is_up() { "" } else { "stopped" };
+        let words = [args.text("conf-dir")?.unwrap_or_default(), state];
+        let (text, before_ms) = (script(more), host.now_ms());
+        let call = node.peer_script(&facts.key, text, words).titled("reading the configuration");
+        let call = if more.is_empty() { call.env("WITH_TIMES", "yes") } else { call };
+        let report = ScriptReport(call.check()?.stdout.text()?);
+        let script_ms = (before_ms, host.now_ms());
+        let paths = Paths::parse(&report.0)?;
+        let yaml = yaml_copy::parse(&report).map_or_else(|| read_yaml(node, &paths.yaml), Ok)?;
+
+        let has_old_files = || report.values("jvm").any(|line| line.starts_with("jvm.options "));
+        let guess = || if has_old_files() { Line(3, 11) } else { Line(4, 1) };
+        let line = Release::of(facts).map_or_else(|_| guess(), |release| release.line());
+        let mut gaps = script_gaps(&report, facts.is_up());
+        let written = YamlSettings::new(&yaml, line, only);
+        let running = match (line < Line(4, 0), facts.is_up()) {
+            (true, _) => Err("Cassandra shows them only from 4.0".to_owned()),
+            (_, false) => Err(NOT_RUNNING.to_owned()),
+            // Without the node's name, reports can merge the reasons of all nodes.
+            _ => written
+                .query(host)
+                .map_err(|it| it.message.replace(&format!("{}: ", facts.key), "")),
+        };
+        let mut settings = written.compare(running.as_ref().unwrap_or(&RunningValues::new()));
+        let edited = edited_files(&report);
+        if let Err(why) = running {
+            gaps.push(Gap { part: Part::RunningSettings, why, is_permanent: line < Line(4, 0) });
+            if edited.contains(&paths.yaml.as_str()) {
+                settings.insert(YAML.into(), whole_file_edit());
+            }
+        }
+        let were_edited = gaps.iter().all(|gap| gap.part != Part::JvmFiles)
+            && edited.iter().any(|path| *path != paths.yaml && !path.ends_with(RACK_FILE));
+        settings.extend(jvm_options::settings(&report, line, were_edited));
+        let snitch = yaml.scalar("endpoint_snitch").ok().flatten();
+        settings.extend(location::settings(&report, facts, snitch.and_then(short_class_name)));
+        Ok(Self { settings, gaps, paths, yaml, report, script_ms })
+    }
+}
+
+fn short_class_name(class: &str) -> Option<&str> {
+    class.rsplit('.').next()
+}
+
+fn read_yaml<H: Host + PeerFiles>(node: &Node<H>, path: &str) -> Result<Yaml, Failure> {
+    let bytes = node.host().read_peer(&node.facts().key, path, MAX_YAML_BYTES)?;
+    let invalid = |why: String| Failure::new("yaml", format!("{YAML} is invalid: {why}"));
+    let text = String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".into()))?;
+    Yaml::parse(&text).map_err(|refusal| invalid(refusal.to_string()))
+}
+
+/// Stands for all edits of a file whose running values are unknown.
+fn whole_file_edit() -> Setting {
+    let [file, running] = ["edited since the start", "as at the start"].map(String::from);
+    let (file, running) = (Value::Text(file), Value::Text(running));
+    Setting { source: YAML.into(), file, running, is_pending: true }
+}
+
+/// Returns the paths of the files that were written after the process started.
+fn edited_files(report: &ScriptReport) -> Vec<&str> {
+    let Some(started) = report.number("started") else { return Vec::new() };
+    let files = report.values("modified").filter_map(|line| line.split_once(' '));
+    let is_later =
+        |time: &str| time.parse().is_ok_and(|it: u64| it > started + START_DOUBT_SECONDS);
+    files.filter(|(time, _)| is_later(time)).map(|(_, path)| path).collect()
+}
+
+fn script_gaps(report: &ScriptReport, is_up: bool) -> Vec<Gap> {
+    let gap = |part, why| Gap { part, why, is_permanent: false };
+    let unreadable = report.values("unreadable").map(|name| {
+        let part = if name == RACK_FILE { Part::RackFile } else { Part::JvmFiles };
+        gap(part, format!("cannot read {name}; use --sudo"))
+    });
+    let unseen = report.last_value("process").is_none().then(|| {
+        let why = if is_up { "cannot see Cassandra's process; try --sudo" } else { NOT_RUNNING };
+        gap(Part::Process, why.into())
+    });
+    unreadable.chain(unseen).collect()
+}

@@ -1,0 +1,21 @@
+//! Reads a node's settings and JVM options twice: from its files, and from its running process.
+//!
+//! That usually takes one script and one query. The journal keeps the script's output and the
+//! query's rows, so both ask only for values that cannot be a password.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod configuration;
+mod defaults;
+mod jvm_options;
+mod location;
+mod setting;
+#[cfg(test)]
+mod tests;
+mod units;
+mod yaml_copy;
+mod yaml_settings;
+
+pub use configuration::{Configuration, Gap, Part};
+pub use setting::{Setting, Value};
+pub use yaml_settings::is_readable;
