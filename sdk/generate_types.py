@@ -64,7 +64,7 @@ def tag(variant: Schema) -> Member:
 
 def type_name(schema: Schema | bool, language: dict[str, str]) -> str:
     """Returns a type in a language. An unknown shape is a KeyError."""
-    if isinstance(schema, bool):
+    if isinstance(schema, bool) or schema.keys() == {"description"}:
         return language["any"]
     if "$ref" in schema:
         return str(schema["$ref"]).removeprefix("#/$defs/")

@@ -100,6 +100,23 @@ pub struct RunContext {
     /// hold a copy, so their runs call `results.targets` if they need one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub targets: Option<Vec<String>>,
+    /// Present if the command runs as a health check of another job.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health_check: Option<HealthCheckContext>,
+}
+
+/// The context of a command that runs as a health check of another job.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub struct HealthCheckContext {
+    /// The value that this node's run set in the first stage, before that job began its work.
+    /// Absent in that first check, and for a node that it did not cover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<Value>,
+    /// The baseline of another node, for one that the first check did not cover, such as a new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_baseline: Option<Value>,
 }
 
 /// A condition of the current node that `cluster.wait` can wait for.

@@ -119,4 +119,6 @@ pub enum Purpose {
     RestoreBackup,
     /// It restarts Cassandra on a node.
     RestartNode,
+    /// Its dry run reports the nodes' certificates that expire soon as findings.
+    CheckCertificates,
 }

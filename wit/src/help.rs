@@ -90,10 +90,12 @@ pub enum HelpGroup {
     Nodes,
     /// Repair, back up and maintain data.
     Data,
-    /// Maintain SSTables.
+    /// Maintain SSTables and snapshots.
     Sstables,
     /// Create, change and delete clusters.
     Clusters,
+    /// Find faults, and measure.
+    Measure,
 }
 
 /// The hint for a mistake in a command line.

@@ -44,7 +44,10 @@ pub use backups::{
     RingRecord, RingRecordMember,
 };
 pub use cql::{CqlLogin, CqlOptions, CqlRows, DEFAULT_PASSWORD, RANDOM_PASSWORD};
-pub use facts::{Condition, LiveFacts, NodeFacts, NodeState, RunContext, Topology, WaitResult};
+pub use facts::{
+    Condition, HealthCheckContext, LiveFacts, NodeFacts, NodeState, RunContext, Topology,
+    WaitResult,
+};
 pub use files::{FileFacts, Upload, WriteOptions};
 pub use form::{FieldContent, FormField, Offer, Purpose};
 pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};

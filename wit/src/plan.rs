@@ -26,6 +26,9 @@ pub struct PlanContext {
     /// The keys of the new hosts that were not in the ring when the job was created.
     #[serde(default, skip_serializing_if = "is_default")]
     pub new_hosts: Vec<String>,
+    /// The `replication` map of each keyspace that has replicas, with the short name of its class.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub replication: BTreeMap<String, BTreeMap<String, String>>,
     /// The plan is for the checks of a dry run, so it may begin with stages that a job lacks. Only
     /// a command with `dry-run-stages` gets this further call.
     #[serde(default, skip_serializing_if = "is_default")]

@@ -28,6 +28,8 @@ pub enum CommandRole {
     /// It repairs tables, so a server warns if its schedules are too far apart for their
     /// `gc_grace_seconds`.
     Repair,
+    /// It judges the health of its nodes and changes nothing, so `--gate` can name it.
+    HealthCheck,
 }
 
 /// The meaning of an argument to the host.

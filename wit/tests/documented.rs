@@ -31,6 +31,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "PlanDocument" => again::<contract::PlanDocument>(text),
             "RingChange" => again::<contract::RingChange>(text),
             "NodeFacts" => again::<contract::NodeFacts>(text),
+            "HealthCheckContext" => again::<contract::HealthCheckContext>(text),
             "RunContext" => again::<contract::RunContext>(text),
             "Topology" => again::<contract::Topology>(text),
             "Keyspace" => again::<contract::Keyspace>(text),
@@ -65,7 +66,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 34);
+    assert_eq!(seen, 35);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

@@ -413,7 +413,9 @@ export type CommandRole =
    * It repairs tables, so a server warns if its schedules are too far apart for their
    * `gc_grace_seconds`.
    */
-  | 'repair';
+  | 'repair'
+  /** It judges the health of its nodes and changes nothing, so `--gate` can name it. */
+  | 'health-check';
 
 /** A condition of the current node that `cluster.wait` can wait for. */
 export type Condition =
@@ -619,6 +621,20 @@ export type Group = {
   pauseAfter?: boolean;
 };
 
+/** The context of a command that runs as a health check of another job. */
+export type HealthCheckContext = {
+  /**
+   * The value that this node's run set in the first stage, before that job began its work.
+   * Absent in that first check, and for a node that it did not cover.
+   */
+  baseline?: unknown;
+  /**
+   * The baseline of another node, for one that the first check did not cover, such as a new
+   * one.
+   */
+  peerBaseline?: unknown;
+};
+
 /** A group of commands in `quorate --help`. */
 export type HelpGroup =
   /** Set up and check. */
@@ -627,10 +643,12 @@ export type HelpGroup =
   | 'nodes'
   /** Repair, back up and maintain data. */
   | 'data'
-  /** Maintain SSTables. */
+  /** Maintain SSTables and snapshots. */
   | 'sstables'
   /** Create, change and delete clusters. */
-  | 'clusters';
+  | 'clusters'
+  /** Find faults, and measure. */
+  | 'measure';
 
 /**
  * A command's effect on its node, which decides how the node is guarded. The variants are
@@ -980,6 +998,11 @@ export type PlanContext = {
   newHosts?: string[];
   /** Every node of the cluster, followed by the new hosts. Empty before the ring is read. */
   nodes?: NodeFacts[];
+  /**
+   * The `replication` map of each keyspace that has replicas, with the short name of its
+   * class.
+   */
+  replication?: Record<string, Record<string, string>>;
   /** The keys of the job's targets. */
   targets?: string[];
 };
@@ -1011,7 +1034,9 @@ export type Purpose =
   /** It restores tables from a backup. */
   | 'restore-backup'
   /** It restarts Cassandra on a node. */
-  | 'restart-node';
+  | 'restart-node'
+  /** Its dry run reports the nodes' certificates that expire soon as findings. */
+  | 'check-certificates';
 
 /**
  * The tokens after `start`, up to and including `end`. The range wraps around the ring if
@@ -1222,6 +1247,8 @@ export type RunContext = {
   arguments: Record<string, unknown>;
   /** When the job was created, in milliseconds since 1970. */
   createdMs?: number;
+  /** Present if the command runs as a health check of another job. */
+  healthCheck?: HealthCheckContext;
   /**
    * The number of the job's targets that take no part in this stage, because `select` excludes
    * them, the operator has skipped them earlier, or they have left the ring.

@@ -107,6 +107,8 @@ test("names are the contract's on one side and JavaScript's on the other", () =>
   const here = { timeoutMs: 5, arguments: { 'a-b': 1 }, all: [{ maxOut: 2 }] };
   const there = { 'timeout-ms': 5, arguments: { 'a-b': 1 }, all: [{ 'max-out': 2 }] };
   assert.deepEqual([toContract(here), fromContract(there)], [there, here]);
+  const chosen = { replication: { shop: { 'us-east': '3' } }, baseline: [{ 'mean-ms': 1 }] };
+  assert.deepEqual(fromContract(chosen), chosen);
   assert.equal(fromContract({ a: null }).a, undefined);
   assert.deepEqual(toContract({ timeoutMS: 1, hostID: 2, URLPath: 3, 'max-out': 4 }), {
     'timeout-ms': 1,

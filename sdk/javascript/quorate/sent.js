@@ -68,7 +68,10 @@ const dashed = (name) =>
 export const camelCase = (name) => name.replace(/-([a-z])/g, (_, letter) => letter.toUpperCase());
 
 /** Members that aren't the contract's: names that people chose. */
-const FREE = ['env', 'secretEnv', 'secret-env', 'arguments'];
+const FREE = ['env', 'secretEnv', 'secret-env', 'arguments', 'replication'];
+
+/** Members that hold a plugin's own value, which may be a list too. */
+const OWN = ['baseline', 'peerBaseline', 'peer-baseline'];
 
 /** The contract writes `timeout-ms`, JavaScript `timeoutMs`. */
 export function toContract(value) {
@@ -84,7 +87,7 @@ function renamed(value, rename) {
   if (Array.isArray(value)) return value.map((one) => renamed(one, rename));
   if (value === null || typeof value !== 'object') return value ?? undefined;
   const member = ([name, one]) => {
-    const free = FREE.includes(name) && !Array.isArray(one);
+    const free = OWN.includes(name) || (FREE.includes(name) && !Array.isArray(one));
     return [rename(name), free ? one : renamed(one, rename)];
   };
   return Object.fromEntries(Object.entries(value).map(member));

@@ -477,10 +477,12 @@ HelpGroup = Literal[
     "nodes",
     # Repair, back up and maintain data.
     "data",
-    # Maintain SSTables.
+    # Maintain SSTables and snapshots.
     "sstables",
     # Create, change and delete clusters.
     "clusters",
+    # Find faults, and measure.
+    "measure",
 ]
 
 # The hint for a mistake in a command line.
@@ -508,6 +510,8 @@ Purpose = Literal[
     "restore-backup",
     # It restarts Cassandra on a node.
     "restart-node",
+    # Its dry run reports the nodes' certificates that expire soon as findings.
+    "check-certificates",
 ]
 
 # A use of a command for which the dashboard has a button or a list.
@@ -566,6 +570,8 @@ CommandRole = Literal[
     # It repairs tables, so a server warns if its schedules are too far apart for their
     # `gc_grace_seconds`.
     "repair",
+    # It judges the health of its nodes and changes nothing, so `--gate` can name it.
+    "health-check",
 ]
 
 # A condition of the current node that `cluster.wait` can wait for.
@@ -770,6 +776,16 @@ _GroupOptional = TypedDict("_GroupOptional", {
     "pause-after": bool,
 }, total=False)
 class Group(_GroupRequired, _GroupOptional): ...
+
+# The context of a command that runs as a health check of another job.
+HealthCheckContext = TypedDict("HealthCheckContext", {
+    # The value that this node's run set in the first stage, before that job began its work.
+    # Absent in that first check, and for a node that it did not cover.
+    "baseline": Any,
+    # The baseline of another node, for one that the first check did not cover, such as a new
+    # one.
+    "peer-baseline": Any,
+}, total=False)
 
 # A command's effect on its node, which decides how the node is guarded. The variants are
 # ordered from the least effect to the greatest.
@@ -1116,6 +1132,9 @@ _PlanContextOptional = TypedDict("_PlanContextOptional", {
     "new-hosts": list[str],
     # Every node of the cluster, followed by the new hosts. Empty before the ring is read.
     "nodes": list[NodeFacts],
+    # The `replication` map of each keyspace that has replicas, with the short name of its
+    # class.
+    "replication": dict[str, dict[str, str]],
     # The keys of the job's targets.
     "targets": list[str],
 }, total=False)
@@ -1391,6 +1410,8 @@ _RunContextRequired = TypedDict("_RunContextRequired", {
 _RunContextOptional = TypedDict("_RunContextOptional", {
     # When the job was created, in milliseconds since 1970.
     "created-ms": int,
+    # Present if the command runs as a health check of another job.
+    "health-check": HealthCheckContext | None,
     # The number of the job's targets that take no part in this stage, because `select` excludes
     # them, the operator has skipped them earlier, or they have left the ring.
     "left-out": int,

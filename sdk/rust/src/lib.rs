@@ -89,14 +89,15 @@ pub use quorate_contract::{
     ActionOptions, AfterFailure, Argument, ArgumentKind, ArgumentRole, BackupChange, BackupContext,
     BackupReport, ChangeKind, Claim, Claimed, ClusterChange, CommandHelp, CommandRole, Condition,
     CqlLogin, CqlOptions, CqlRows, DEFAULT_BEANS, DEFAULT_PASSWORD, DataTransfer, DrillResult,
-    ErrorExtra, FieldContent, FileFacts, FormField, Group, HelpGroup, Impact, JMX_UNAVAILABLE,
-    JmxOperation, JmxOptions, JobState, Keyspace, ListedBackup, ListedState, LiveFacts, Machine,
-    Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState, NodeValue, Offer,
-    OnLost, Outcome, Permission, PlanContext, PlanDocument, Proposal, Purpose, RANDOM_PASSWORD,
-    Range, RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem, ResultNote,
-    RingChange, RingRecord, RingRecordMember, RingState, RunContext, RunStatus, STAYS_OUT, Select,
-    Stage, StrategyFact, StrategyManifest, StrategyNode, StrategyView, StreamKind, Streams,
-    TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions, latest,
+    ErrorExtra, FieldContent, FileFacts, FormField, Group, HealthCheckContext, HelpGroup, Impact,
+    JMX_UNAVAILABLE, JmxOperation, JmxOptions, JobState, Keyspace, ListedBackup, ListedState,
+    LiveFacts, Machine, Manifest, NODETOOL_CALL, NOT_IN_RING, NewMachine, NodeFacts, NodeState,
+    NodeValue, Offer, OnLost, Outcome, Permission, PlanContext, PlanDocument, Proposal, Purpose,
+    RANDOM_PASSWORD, Range, RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem,
+    ResultNote, RingChange, RingRecord, RingRecordMember, RingState, RunContext, RunStatus,
+    STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode, StrategyView,
+    StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions,
+    latest,
 };
 pub use quorate_sdk_derive::{Arguments, Stages};
 pub use results::Results;

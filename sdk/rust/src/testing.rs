@@ -148,6 +148,7 @@ impl Scripted {
             target_count: 1,
             created_ms: 0,
             targets: None,
+            health_check: None,
             new_hosts: Vec::new(),
         };
         Node::new(self.clone(), facts(state), context)

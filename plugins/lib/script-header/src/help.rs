@@ -7,7 +7,10 @@ pub(crate) const KEYS: &[&str] = &["group", "position", "example", "no-canary"];
 
 pub(crate) fn group(property: &Property) -> Result<HelpGroup, Problem> {
     serde_json::from_value(property.value.as_str().into()).map_err(|_| {
-        Problem::at(property.line, "group must be check, nodes, data, sstables or clusters")
+        Problem::at(
+            property.line,
+            "group must be check, nodes, data, measure, sstables or clusters",
+        )
     })
 }
 

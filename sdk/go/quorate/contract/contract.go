@@ -441,6 +441,9 @@ const CommandRoleDrill = "drill"
 // `gc_grace_seconds`.
 const CommandRoleRepair = "repair"
 
+// It judges the health of its nodes and changes nothing, so `--gate` can name it.
+const CommandRoleHealthCheck = "health-check"
+
 // A condition of the current node that `cluster.wait` can wait for.
 type Condition struct {
 	// One of `healthy`, `state`, `left`, `mode`, `version`, `schema-agreed`, `no-streams`,
@@ -625,6 +628,17 @@ type Group struct {
 	PauseAfter bool `json:"pause-after,omitzero"`
 }
 
+// The context of a command that runs as a health check of another job.
+type HealthCheckContext struct {
+	// The value that this node's run set in the first stage, before that job began its work.
+	// Absent in that first check, and for a node that it did not cover.
+	Baseline any `json:"baseline,omitzero"`
+
+	// The baseline of another node, for one that the first check did not cover, such as a new
+	// one.
+	PeerBaseline any `json:"peer-baseline,omitzero"`
+}
+
 // A group of commands in `quorate --help`.
 type HelpGroup string
 
@@ -637,11 +651,14 @@ const HelpGroupNodes = "nodes"
 // Repair, back up and maintain data.
 const HelpGroupData = "data"
 
-// Maintain SSTables.
+// Maintain SSTables and snapshots.
 const HelpGroupSstables = "sstables"
 
 // Create, change and delete clusters.
 const HelpGroupClusters = "clusters"
+
+// Find faults, and measure.
+const HelpGroupMeasure = "measure"
 
 // A command's effect on its node, which decides how the node is guarded. The variants are
 // ordered from the least effect to the greatest.
@@ -1018,6 +1035,10 @@ type PlanContext struct {
 	// Every node of the cluster, followed by the new hosts. Empty before the ring is read.
 	Nodes []NodeFacts `json:"nodes,omitzero"`
 
+	// The `replication` map of each keyspace that has replicas, with the short name of its
+	// class.
+	Replication map[string]map[string]string `json:"replication,omitzero"`
+
 	// The keys of the job's targets.
 	Targets []string `json:"targets,omitzero"`
 }
@@ -1057,6 +1078,9 @@ const PurposeRestoreBackup = "restore-backup"
 
 // It restarts Cassandra on a node.
 const PurposeRestartNode = "restart-node"
+
+// Its dry run reports the nodes' certificates that expire soon as findings.
+const PurposeCheckCertificates = "check-certificates"
 
 // The tokens after `start`, up to and including `end`. The range wraps around the ring if
 // its end is not greater than its start.
@@ -1258,6 +1282,9 @@ type RunContext struct {
 
 	// When the job was created, in milliseconds since 1970.
 	CreatedMS int64 `json:"created-ms,omitzero"`
+
+	// Present if the command runs as a health check of another job.
+	HealthCheck *HealthCheckContext `json:"health-check,omitzero"`
 
 	// The number of the job's targets that take no part in this stage, because `select` excludes
 	// them, the operator has skipped them earlier, or they have left the ring.
