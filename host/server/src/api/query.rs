@@ -120,6 +120,7 @@ impl Query {
         self.page_of_texts(items.map(|(cursor, item)| (cursor, json!(item).to_string())))
     }
 
+    /// Writes a `rest::Page` by hand, so that cached items are not parsed again.
     fn page_of_texts(&self, items: impl Iterator<Item = (String, impl AsRef<str>)>) -> Reply {
         let mut items: Vec<_> = items.take(self.limit() + 1).collect();
         let has_more = items.len() > self.limit();

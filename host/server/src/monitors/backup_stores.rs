@@ -37,12 +37,14 @@ impl LastTry {
     }
 
     fn alarm(&self, cluster: &str) -> Option<(String, String)> {
-        let text = format!(
-            "cannot read the backup store of {cluster}, so its backups may be gone: {}; try \
-             `quorate backups list -c {cluster}`",
-            self.cause
-        );
-        (self.failures >= FAILURES_FOR_ALARM).then(|| (cluster.into(), text))
+        (self.failures >= FAILURES_FOR_ALARM).then(|| {
+            let text = format!(
+                "cannot read the backup store of {cluster}, so its backups may be gone: {}; try \
+                 `quorate backups list -c {cluster}`",
+                self.cause
+            );
+            (cluster.into(), text)
+        })
     }
 }
 

@@ -110,7 +110,7 @@ pub(super) async fn run_after_restore(state: Arc<State>) {
         is_short = !problems.is_empty();
         let text = format!("tasks would fail on this server: {}", problems.join("; "));
         state.set_alarm(AlarmKind::Shortage, is_short.then_some(text));
-        tokio::time::sleep(RESTORE_INTERVAL).await;
+        tokio::time::sleep(if is_reviewed { INTERVAL } else { RESTORE_INTERVAL }).await;
     }
 }
 

@@ -40,7 +40,7 @@ fn unwritable_output_is_shown_everywhere_until_it_is_fixed() {
 fn expiring_token_alarms_until_it_is_revoked() {
     let server = TestServer::empty(|options| options.probe_interval = Duration::from_secs(1));
     let admin = server.admin();
-    let has_alarm = || admin.items("alarms").iter().any(|alarm| alarm["subject"] == "scraper");
+    let has_alarm = || admin.has_alarm("token");
     admin.create_token("scraper", "viewer", json!({ "expires_in": "12d" }));
     TestClock::current().set_days_ahead(11);
     wait_for("the alarm", has_alarm);

@@ -225,6 +225,10 @@ impl Client {
         self.call(&format!("GET {path}")).expect(200).json()
     }
 
+    pub(super) fn has_alarm(&self, kind: &str) -> bool {
+        self.items("alarms").iter().any(|alarm| alarm["kind"] == kind)
+    }
+
     /// Returns the items of all pages of a list.
     pub(super) fn items(&self, path: &str) -> Vec<Value> {
         let (mut page, mut items) = (self.get(path), Vec::new());

@@ -5,10 +5,6 @@ use super::{
     test_server::TestServer,
 };
 
-fn has_alarm(admin: &Client) -> bool {
-    admin.get("alarms")["items"].as_array().unwrap().iter().any(|alarm| alarm["kind"] == "clock")
-}
-
 #[test]
 fn start_before_the_clock_is_set_changes_nothing() {
     let (mut server, clock) = (TestServer::start(), TestClock::current());
@@ -18,10 +14,10 @@ fn start_before_the_clock_is_set_changes_nothing() {
     server.stop();
     clock.set_days_ahead(-20_000);
     let admin = server.restart();
-    wait_for("the alarm", || has_alarm(&admin));
+    wait_for("the alarm", || admin.has_alarm("clock"));
     assert_eq!(admin.get("schedules/yearly")["next_run"], before["next_run"]);
     clock.set_days_ahead(0);
-    wait_for("the alarm's end", || !has_alarm(&admin));
+    wait_for("the alarm's end", || !admin.has_alarm("clock"));
     assert!(admin.audited("clock-jumped").is_empty());
 }
 
@@ -35,12 +31,12 @@ fn schedule_survives_a_clock_that_was_ahead() {
     admin.send("PUT schedules/yearly", &schedule).expect(201);
     let right = next_run(&admin);
     clock.set_days_ahead(3_000);
-    wait_for("the alarm", || has_alarm(&admin));
+    wait_for("the alarm", || admin.has_alarm("clock"));
     if std::env::var_os("QUORATE_TEST_POSTGRES").is_some() {
         // The server keeps the database's time.
         assert_eq!(next_run(&admin), right);
         clock.set_days_ahead(0);
-        return wait_for("the alarm's end", || !has_alarm(&admin));
+        return wait_for("the alarm's end", || !admin.has_alarm("clock"));
     }
     wait_for("the missed slots", || next_run(&admin) != right);
     server.stop();
@@ -48,5 +44,5 @@ fn schedule_survives_a_clock_that_was_ahead() {
     let admin = server.restart();
     assert_eq!(next_run(&admin), right);
     assert_eq!(admin.audited("clock-jumped").len(), 2);
-    wait_for("the alarm", || has_alarm(&admin));
+    wait_for("the alarm", || admin.has_alarm("clock"));
 }

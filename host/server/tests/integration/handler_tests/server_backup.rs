@@ -1,6 +1,6 @@
 //! Backups of a running server, their restore, and the review.
 use super::{
-    client::{Client, command, wait_for},
+    client::{command, wait_for},
     test_server::TestServer,
 };
 use quorate_fleet::Timing;
@@ -32,10 +32,6 @@ fn restore(site: ServerSite, from: &str) -> Result<RestoreReport, String> {
     Runtime::new().unwrap().block_on(restored).map_err(|error| error.message)
 }
 
-fn has_alarm(admin: &Client, kind: &str) -> bool {
-    admin.get("alarms")["items"].as_array().unwrap().iter().any(|alarm| alarm["kind"] == kind)
-}
-
 #[test]
 fn restored_server_waits_for_its_review() {
     let mut server = TestServer::start();
@@ -59,7 +55,7 @@ fn restored_server_waits_for_its_review() {
 
     let admin = server.restart();
     let other = admin.with_secret(created["secret"].as_str().unwrap());
-    wait_for("the alarm", || has_alarm(&admin, "restored"));
+    wait_for("the alarm", || admin.has_alarm("restored"));
     other.call("GET /metrics").expect(200);
     let login = other.post_form("/login", &[("token", created["secret"].as_str().unwrap())]);
     let cookie = login.header("set-cookie").split(';').next().unwrap();
@@ -77,7 +73,7 @@ fn restored_server_waits_for_its_review() {
     assert_eq!(review["tasks"][0]["state"], "stopped");
 
     admin.send("POST review/accept", &json!({})).expect(204);
-    wait_for("the alarm's end", || !has_alarm(&admin, "restored"));
+    wait_for("the alarm's end", || !admin.has_alarm("restored"));
     other.send(&continuation, &json!({})).problem(409).code("restored-task");
     other.send(&continuation, &json!({ "reopen": true })).expect(202);
     assert_eq!(admin.get("audit/state")["differences"], json!([]));
@@ -113,13 +109,16 @@ fn restore_refuses_and_can_be_repeated() {
     let admin = server.restart();
     assert_eq!(admin.audited("server-restored").len(), 1);
 
-    wait_for("the alarm", || has_alarm(&admin, "shortage"));
+    wait_for("the alarm", || admin.has_alarm("shortage"));
     admin.call("GET alarms").contains("cluster idle: ").contains("has no SSH key");
     admin.send("POST review/accept", &json!({})).expect(204);
     let admin = server.restart();
-    wait_for("the alarm after a restart", || has_alarm(&admin, "shortage"));
+    wait_for("the alarm after a restart", || admin.has_alarm("shortage"));
     server.write_secret("config", "");
-    wait_for("the alarm's end", || !has_alarm(&admin, "shortage"));
+    wait_for("the alarm's end", || {
+        server.skip_seconds(30);
+        !admin.has_alarm("shortage")
+    });
 }
 
 #[test]
@@ -128,10 +127,10 @@ fn schedule_alarms_and_removes_only_its_own() {
     let (store, timing) = (server.path("store"), Timing::parse("@every 1d", "UTC").unwrap());
     let request = request(&store, false);
     server.restart_with_backups(BackupSchedule { request, timing, keep: 2 });
-    wait_for("the alarm", || has_alarm(&server.admin(), "server-backup"));
+    wait_for("the alarm", || server.admin().has_alarm("server-backup"));
     fs::create_dir(&store).unwrap();
     server.skip_seconds(601);
-    wait_for("the alarm's end", || !has_alarm(&server.admin(), "server-backup"));
+    wait_for("the alarm's end", || !server.admin().has_alarm("server-backup"));
     server.admin().call("GET /metrics").contains("\nquorate_server_backup_timestamp_seconds ");
 
     let names = || {

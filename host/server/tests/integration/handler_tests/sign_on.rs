@@ -147,7 +147,7 @@ fn refused_client_raises_alarm_until_a_login() {
     let setup = Setup::start(|options| options.shared = None);
     let has_alarm = || {
         setup.server.skip_seconds(10);
-        setup.server.admin().items("alarms").iter().any(|alarm| alarm["kind"] == "login-provider")
+        setup.server.admin().has_alarm("login-provider")
     };
     setup.call_back(&setup.begin(), "invalid_client").expect(403).contains("invalid_client");
     wait_for("the alarm", has_alarm);
@@ -179,7 +179,7 @@ fn login_survives_outage_new_key_and_other_process() {
     let admin = setup.server.restart();
     let has_alarm = || {
         setup.server.skip_seconds(10);
-        admin.items("alarms").iter().any(|alarm| alarm["kind"] == "login-provider")
+        admin.has_alarm("login-provider")
     };
     wait_for("the alarm", has_alarm);
     setup.stranger().call("GET /login/sso").expect(503).contains("log in with a token");
