@@ -5,5 +5,6 @@ pub(crate) mod coverage;
 pub(crate) mod healing;
 pub(crate) mod health;
 mod maintenance;
+pub(crate) mod node_certificates;
 pub(crate) mod placement;
 pub(crate) mod sign_on;

@@ -161,6 +161,8 @@ impl Server {
         loops.spawn_on(jobs.handle(), "self-healing", &state, monitors::healing::run);
         let name = "monitor of backup stores";
         loops.spawn_on(jobs.handle(), name, &state, monitors::backup_stores::run);
+        let name = "monitor of the nodes' certificates";
+        loops.spawn_on(jobs.handle(), name, &state, monitors::node_certificates::run);
         loops.spawn("monitor of racks", &state, monitors::placement::run);
         loops.spawn("monitor of the clock", &state, monitors::clock::run);
         loops.spawn("monitor of single sign-on", &state, monitors::sign_on::run);

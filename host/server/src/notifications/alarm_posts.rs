@@ -53,9 +53,12 @@ fn ended_in_restart(
     probe_interval: Duration,
 ) -> Option<rest::Alarm> {
     let has_ended = |old: &&rest::Alarm| {
-        let patience = match old.kind == AlarmKind::TaskWaiting.as_str() {
-            true => WAIT_RECURS_WITHIN,
-            false => probe_interval * INTERVALS_TO_RECUR,
+        let patience = match old.kind.as_str() {
+            kind if kind == AlarmKind::TaskWaiting.as_str() => WAIT_RECURS_WITHIN,
+            kind if kind == AlarmKind::NodeCertificate.as_str() => {
+                crate::monitors::node_certificates::RECURS_WITHIN
+            }
+            _ => probe_interval * INTERVALS_TO_RECUR,
         };
         let is_same = |new: &Alarm| new.kind.as_str() == old.kind && new.subject == old.subject;
         watched >= patience && !current.values().any(is_same)

@@ -1,4 +1,4 @@
-//! Reads nodes and backup stores without a job, once for all who look at them.
+//! Reads nodes, certificates and backup stores without a job, once for all who look at them.
 use super::{clients::ServerClient, specs};
 use crate::{
     live::{backup_list::BackupList, shared_reads::SharedRead},
@@ -6,12 +6,12 @@ use crate::{
     state::State,
 };
 use quorate_contract::{ArgumentKind, ArgumentRole, Manifest, Purpose};
-use quorate_engine::{ClusterSurvey, EngineError, LogRequest};
+use quorate_engine::{ClusterSurvey, EngineError, JobPreview, LogRequest};
 use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest};
 use quorate_journal::coverage::{ClusterHistory, JobStores, StoreListing};
 use quorate_schedule::CqlPortState;
 use quorate_spec::{CommandRoles, Consequence};
-use quorate_views::{NodeLog, NodeReport};
+use quorate_views::{DryRunReport, NodeLog, NodeReport};
 use std::{cmp::Reverse, sync::Arc, time::Duration};
 
 const NODE_PAUSE: Duration = Duration::from_secs(30);
@@ -128,9 +128,31 @@ pub(crate) fn backups(state: &Arc<State>, cluster: &Cluster) -> SharedRead<Arc<B
     })
 }
 
-/// Returns `None` unless the command offers a list, only reads for it, and has its store.
-fn list_request(cluster: &Cluster, command: &Manifest) -> Option<TaskRequest> {
-    let (offer, roles) = (command.help.offer(Purpose::ListBackups)?, CommandRoles::of(command));
+/// Checks the nodes' certificates, by a dry run of the command that offers this.
+pub(crate) async fn certificates(
+    state: &Arc<State>,
+    cluster: &Cluster,
+) -> Result<DryRunReport, Problem> {
+    let offered = |command| reading_request(cluster, command, Purpose::CheckCertificates);
+    let request = commands(state).await?.iter().find_map(offered);
+    let request = request
+        .ok_or_else(|| EngineError::not_started("no installed command offers this check"))?;
+    Ok(dry_run(state, cluster, &request).await?.checks.unwrap_or_default())
+}
+
+async fn dry_run(
+    state: &Arc<State>,
+    cluster: &Cluster,
+    request: &TaskRequest,
+) -> Result<JobPreview, Problem> {
+    let session = client(state, cluster)?.into_session();
+    let spec = specs::build(state, None, cluster, request).await?;
+    Box::pin(specs::preview(&session, spec, true)).await
+}
+
+/// Returns `None` unless the command has this offer, only reads for it, and has its store.
+fn reading_request(cluster: &Cluster, command: &Manifest, purpose: Purpose) -> Option<TaskRequest> {
+    let (offer, roles) = (command.help.offer(purpose)?, CommandRoles::of(command));
     if let Some(store) = roles.argument(ArgumentRole::Store) {
         cluster.spec.saved_argument(&command.name, &roles, store)?;
     }
@@ -156,7 +178,8 @@ fn list_request(cluster: &Cluster, command: &Manifest) -> Option<TaskRequest> {
 
 async fn read_store(state: Arc<State>, cluster: Cluster) -> Result<Arc<BackupList>, Problem> {
     let commands = commands(&state).await?;
-    let Some(request) = commands.iter().find_map(|command| list_request(&cluster, command)) else {
+    let offered = |command| reading_request(&cluster, command, Purpose::ListBackups);
+    let Some(request) = commands.iter().find_map(offered) else {
         let text = format!("cluster {} has no saved store for backups", cluster.name);
         let hint =
             format!("an admin saves one with `quorate cluster set {} --store URL`", cluster.name);
@@ -183,7 +206,7 @@ fn listing(history: &ClusterHistory, list: &BackupList, at: u64) -> StoreListing
 }
 
 /// Lists the store on the first node. Asks a second one if that fails or lacks the newest backup,
-/// because a node that has lost its mount sees an empty store.
+/// because a node that has lost its mount sees an empty store. One node alone proves no loss.
 async fn best_list<F: Future<Output = Result<Arc<BackupList>, Problem>>>(
     history: &ClusterHistory,
     node_count: usize,
@@ -197,8 +220,8 @@ async fn best_list<F: Future<Output = Result<Arc<BackupList>, Problem>>>(
     }
     match (first, read(1).await) {
         (Ok(first), Ok(second)) if last_backup(&second) > last_backup(&first) => Ok(second),
-        (Ok(first), _) => Ok(first),
-        (Err(_), second) => second,
+        (Ok(first), Ok(_)) => Ok(first),
+        (_, second) => second,
     }
 }
 
@@ -223,9 +246,7 @@ async fn list_on(
     node: Option<&String>,
 ) -> Result<Arc<BackupList>, Problem> {
     let request = TaskRequest { host: Vec::from_iter(node.cloned()), ..request.clone() };
-    let session = client(state, cluster)?.into_session();
-    let spec = specs::build(state, None, cluster, &request).await?;
-    let preview = Box::pin(specs::preview(&session, spec, true)).await?;
+    let preview = dry_run(state, cluster, &request).await?;
     let checks = preview.checks.unwrap_or_default();
     if let Some(problem) = checks.problems.first() {
         let error = EngineError::not_started(format!("cannot list the backups: {}", problem.text));
@@ -266,5 +287,12 @@ mod tests {
             let list = best_list(&history, 3, read).await.ok().unwrap();
             assert_eq!(list.backups.len(), listed, "{seen:?}");
         }
+        let second_fails = |index: usize| {
+            std::future::ready(match index {
+                0 => Ok(Arc::new(BackupList { stores: stores.clone(), backups: Vec::new() })),
+                _ => Err(EngineError::not_started("no answer").into()),
+            })
+        };
+        assert!(best_list(&history, 3, second_fails).await.is_err());
     }
 }

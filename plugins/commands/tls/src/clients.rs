@@ -1,0 +1,39 @@
+//! The stages that keep a change from locking clients out.
+use crate::{options::Options, prepared::Prepared, stage_names::PREPARE};
+use quorate_sdk::{Cql, CqlOptions, Failure, Host, Node, Outcome, Remedy, Results};
+
+const PLAIN_CLIENTS: &str =
+    "SELECT address FROM system_views.clients WHERE ssl_enabled = false LIMIT 5 ALLOW FILTERING";
+
+/// The pause between two looks. A longer watch makes no more than so many.
+const PAUSE_MS: u64 = 2_000;
+const MAX_LOOKS: u64 = 1_000;
+
+/// Is done if clients must get a new CA, and skipped otherwise. That decides the job's pause.
+pub(crate) fn find_change_of_ca<H: Host + Results>(node: &Node<H>) -> Result<Outcome, Failure> {
+    let mut nodes = node.values::<Prepared>(PREPARE)?.into_iter().filter_map(|it| it.value);
+    Ok(match nodes.any(|prepared| prepared.changes_client_ca) {
+        true => Outcome::done("clients will see a certificate of the new CA"),
+        false => Outcome::skipped("clients need no new CA"),
+    })
+}
+
+/// Fails as soon as a client is connected without TLS.
+pub(crate) fn watch<H: Host + Cql>(node: &Node<H>, options: &Options) -> Result<Outcome, Failure> {
+    let pause_ms = PAUSE_MS.max(options.watch_ms / MAX_LOOKS);
+    node.progress("looking for plain clients");
+    for look in 0..=options.watch_ms / pause_ms {
+        node.sleep_ms(if look == 0 { 0 } else { pause_ms });
+        let rows = node.host().query(PLAIN_CLIENTS, &CqlOptions::default())?.rows;
+        let mut addresses = Vec::from_iter(rows.iter().filter_map(|row| row.first()?.as_str()));
+        addresses.dedup();
+        if !rows.is_empty() {
+            let why = format!(
+                "clients connect without TLS from {}; quorate itself needs --cql-tls",
+                addresses.join(", ")
+            );
+            return Err(Failure::new("refused", why).with_remedy(Remedy::Retry));
+        }
+    }
+    Ok(Outcome::done("all clients use TLS"))
+}

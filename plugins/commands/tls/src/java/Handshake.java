@@ -1,0 +1,79 @@
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.security.GeneralSecurityException;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.util.Arrays;
+import java.util.List;
+import javax.net.ssl.KeyManager;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.X509TrustManager;
+
+/** One new TLS connection. Only that shows what a running Cassandra has loaded. */
+final class Handshake implements X509TrustManager {
+    private static final int TIMEOUT_MS = 20_000;
+
+    /** In TLS 1.3, a server refuses the client's certificate only after the handshake. */
+    private static final int REFUSAL_WAIT_MS = 700;
+
+    /** The server's chain; null if it has sent none. */
+    List<X509Certificate> served;
+    /** The reason why either side refused the other; null if both accepted. */
+    String problem;
+
+    private final X509TrustManager peerCheck;
+
+    /** Connects with the key of a store, if any. Without trusted certificates, accepts any server. */
+    Handshake(String host, int port, Store keys, List<X509Certificate> trusted) throws GeneralSecurityException, IOException {
+        peerCheck = trusted == null ? null : Chains.trustManager(trusted);
+        KeyManager[] keyManagers = null;
+        if (keys != null) {
+            KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+            factory.init(keys.entries, keys.keyPassword);
+            keyManagers = factory.getKeyManagers();
+        }
+        SSLContext context = SSLContext.getInstance("TLS");
+        context.init(keyManagers, new TrustManager[] {this}, null);
+        try (Socket plain = new Socket()) {
+            plain.connect(new InetSocketAddress(host, port), TIMEOUT_MS);
+            plain.setSoTimeout(TIMEOUT_MS);
+            try (SSLSocket socket = (SSLSocket) context.getSocketFactory().createSocket(plain, host, port, true)) {
+                socket.startHandshake();
+                awaitRefusal(socket);
+            }
+        } catch (IOException | RuntimeException error) {
+            problem = "the TLS handshake with " + host + " on port " + port + " fails: " + Refusal.cause(error);
+        }
+    }
+
+    private static void awaitRefusal(SSLSocket socket) throws IOException {
+        socket.setSoTimeout(REFUSAL_WAIT_MS);
+        try {
+            if (socket.getInputStream().read() < 0) throw new IOException("the server closed the connection");
+        } catch (SocketTimeoutException accepted) {
+            // Cassandra waits for the client's first message.
+            socket.setSoTimeout(1);
+        }
+    }
+
+    @Override
+    public void checkServerTrusted(X509Certificate[] chain, String authType) throws CertificateException {
+        served = Arrays.asList(chain);
+        if (peerCheck != null) peerCheck.checkServerTrusted(chain, authType);
+    }
+
+    @Override
+    public void checkClientTrusted(X509Certificate[] chain, String authType) throws CertificateException {
+        throw new CertificateException("this side is the client");
+    }
+
+    @Override
+    public X509Certificate[] getAcceptedIssuers() {
+        return new X509Certificate[0];
+    }
+}

@@ -1,0 +1,199 @@
+"""The Java program of `tls`, on files as OpenSSL and keytool write them, and against a TLS server."""
+
+import json
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+from install import DEFAULT_CACHE, install
+
+from tests.support.certificates import RSA_KEY, Authority, openssl
+from tests.support.paths import ROOT
+
+ADDRESS = "127.0.0.1"
+PASSWORD = "0123 #x"
+
+
+@pytest.fixture(scope="module")
+def java(tmp_path_factory):
+    """Compiles the program as a node without a JDK does, and returns the command that runs it."""
+    installation, classes = install(DEFAULT_CACHE), tmp_path_factory.mktemp("classes")
+    jars = [jar for jar in installation.jars if jar.name.startswith(("snakeyaml-", "ecj-"))]
+    command = [installation.java, "-XX:TieredStopAtLevel=1", "-cp", ":".join(map(str, [classes, *jars]))]
+    sources = sorted((ROOT / "plugins/commands/tls/src/java").glob("*.java"))
+    compiler = ["org.eclipse.jdt.internal.compiler.batch.Main", "-1.8", "-proc:none", "-failOnWarning"]
+    subprocess.run([*command, *compiler, "-cp", command[-1], "-d", classes, *sources], check=True)
+    return [*command, "QuorateTls"]
+
+
+class Node:
+    """A directory with a cassandra.yaml and stores."""
+
+    def __init__(self, java, directory):
+        self.java, self.directory = java, directory
+        self.ca = Authority(directory / "old")
+        self.given, self.has_trust_password = directory / "given", True
+        self.ca.issue(self.given, ADDRESS)
+        self.endpoint = {
+            "kind": "internode",
+            "section": "options",
+            "format": "PKCS12",
+            "keystore": str(directory / "keystore"),
+            "truststore": str(directory / "truststore"),
+            "uses_truststore": True,
+            "requires_client_auth": True,
+            "drops_old_ca": True,
+        }
+
+    def run(self, operation, request, password=""):
+        """Returns the result, or the text of a refusal."""
+        yaml = self.directory / "cassandra.yaml"
+        line = f"  truststore_password: '{PASSWORD}'\r\n" if self.has_trust_password else ""
+        yaml.write_text(f"\ufeffoptions:\r\n  keystore_password: '{PASSWORD}' # ours\r\n{line}")
+        (self.directory / "request").write_text(json.dumps({"yaml": str(yaml), "endpoints": [self.endpoint]} | request))
+        (self.directory / "password").write_text(password)
+        printed = subprocess.run([*self.java, operation, self.directory], check=True, capture_output=True, text=True)
+        assert PASSWORD not in printed.stdout + printed.stderr
+        return json.loads(printed.stdout.split(" ", 1)[1])
+
+    def prepare(self, ca=None, password=PASSWORD, **request):
+        inputs = [{"path": str(path), "name": path.name} for path in sorted(self.given.iterdir())]
+        request |= {"inputs": inputs, "names": [ADDRESS], "directory": str(self.ca.directory)}
+        return self.run("prepare", request | {"ca": ca.certificate.read_text() if ca else ""}, password)
+
+    def install(self, result, *steps):
+        for file in result["files"]:
+            if file["step"] in steps:
+                subprocess.run(["cp", file["staged"], file["path"]], check=True)
+
+    def enable(self):
+        self.endpoint["is_new"] = True
+        self.install(self.prepare(self.ca), "trust", "key")
+        self.endpoint["is_new"] = False
+
+    def inspect(self, peers=()):
+        return self.run("inspect", {"peers": list(peers)})[0]
+
+
+@pytest.fixture
+def node(java, tmp_path):
+    return Node(java, tmp_path)
+
+
+@pytest.mark.parametrize(("store_format", "is_one_file"), [("PKCS12", False), ("JKS", True), ("PEM", False)])
+def test_change_of_ca_has_three_versions(node, store_format, is_one_file):
+    node.endpoint["format"] = store_format
+    if is_one_file:
+        node.endpoint["truststore"] = node.endpoint["keystore"]
+    if store_format == "PEM":
+        # `enable` writes no password for PEM, but an existing key may have one.
+        key = f"pkcs8 -topk8 -in given/{ADDRESS}.key -passout 'pass:{PASSWORD}' -out keystore"
+        openssl(node.directory, key)
+        with (node.directory / "keystore").open("a") as keystore:
+            keystore.write((node.given / f"{ADDRESS}.pem").read_text())
+        (node.directory / "truststore").write_text(node.ca.certificate.read_text())
+    else:
+        node.enable()
+    new = Authority(node.directory / "new")
+    new.issue(node.given, ADDRESS)
+    result, seen = node.prepare(new), []
+    for step in ("trust", "key", "distrust"):
+        node.install(result, step)
+        found = node.inspect()
+        seen.append((found["anchor"]["subject"], len(found["trusted"]) - is_one_file))
+    assert seen == [("CN=old", 2), ("CN=new", 2), ("CN=new", 1)]
+    assert found["stored"] == result["certificate"]
+    assert node.prepare(new)["files"] == [], "a second job has nothing to change"
+
+
+def test_common_forms_give_one_certificate(node):
+    node.endpoint["is_new"] = True
+    intermediate, files = Authority(node.directory / "intermediate", node.ca), node.directory / "files"
+    intermediate.issue(files, "127.0.0.2")
+    intermediate.issue(files, ADDRESS, key=RSA_KEY)
+    key, pem, chain = f"{ADDRESS}.key", f"{ADDRESS}.pem", intermediate.certificate
+    openssl(files, f"pkey -traditional -in {key} -out rsa")
+    openssl(files, "pkey -traditional -in 127.0.0.2.key -out ec")
+    openssl(files, f"pkcs8 -topk8 -in {key} -passout pass:secret -out encrypted")
+    openssl(files, f"x509 -in {pem} -outform der -out der")
+    openssl(files, f"pkcs12 -export -inkey {key} -in {pem} -certfile {chain} -passout pass:secret -out p12")
+    bundle = "".join((files / name).read_text() for name in (chain, key, pem))
+    (files / "windows").write_text(bundle, encoding="utf-16", newline="\r\n")
+
+    def prepare(*names):
+        node.given = node.directory / f"given-{names[0]}"
+        node.given.mkdir()
+        for index, name in enumerate(names):
+            (node.given / str(index)).write_bytes((files / name).read_bytes())
+        return node.prepare(node.ca, "secret", ignore_names=True)["certificate"]["id"]
+
+    forms = [("rsa", pem, chain), ("encrypted", "der", chain), ("p12",), ("windows",)]
+    assert len({prepare(*names) for names in forms}) == 1
+    assert prepare("ec", "127.0.0.2.pem", chain)
+
+
+def test_unfit_certificate_is_refused(node):
+    node.enable()
+    other, key, pem = Authority(node.directory / "other"), node.given / f"{ADDRESS}.key", node.given / f"{ADDRESS}.pem"
+    old_key = key.read_text()
+    node.ca.issue(node.given, ADDRESS, days=-1)
+    assert "expired on" in node.prepare()
+    node.ca.issue(node.given, ADDRESS, usage="serverAuth")
+    assert "peers would refuse" in node.prepare()
+    other.issue(node.given, ADDRESS)
+    assert "issued by CN=other" in node.prepare()
+    assert "not by a CA in the file of --ca" in node.prepare(node.ca)
+    key.write_text(old_key)
+    assert "belongs to its private key" in node.prepare()
+    pem.write_text(pem.read_text()[:-30])
+    assert "is cut off" in node.prepare()
+    node.given = node.directory / "neighbour"
+    node.ca.issue(node.given, "127.0.0.2")
+    assert f"is for 127.0.0.2, and lacks {ADDRESS}" in node.prepare()
+
+
+def test_truststore_without_its_password_is_only_read(node):
+    node.endpoint["format"] = "JKS"
+    node.enable()
+    node.has_trust_password = False
+    assert node.inspect()["anchor"]["subject"] == "CN=old"
+    new = Authority(node.directory / "new")
+    new.issue(node.given, ADDRESS)
+    assert "has no truststore_password" in node.prepare(new)
+
+
+def test_clients_keep_their_ca_unless_it_is_given(node):
+    node.endpoint |= {"kind": "client", "drops_old_ca": False}
+    node.enable()
+    node.ca.issue(node.given, ADDRESS)
+    assert node.prepare()["changes_client_ca"] is False
+    new = Authority(node.directory / "new")
+    new.issue(node.given, ADDRESS)
+    assert "give --ca" in node.prepare()
+    assert node.prepare(new)["changes_client_ca"] is True
+
+
+@pytest.mark.parametrize("trusts_node", [True, False])
+def test_handshake_shows_the_served_certificate_and_a_refusal(node, trusts_node):
+    node.enable()
+    node.ca.issue(node.given, ADDRESS)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(node.given / f"{ADDRESS}.pem", node.given / f"{ADDRESS}.key")
+    context.load_verify_locations((node.ca if trusts_node else Authority(node.directory / "other")).certificate)
+    context.verify_mode = ssl.CERT_REQUIRED
+
+    def serve():
+        try:
+            with context.wrap_socket(listener.accept()[0], server_side=True) as stream:
+                stream.recv(1)
+        except OSError:
+            return
+
+    with socket.create_server((ADDRESS, 0)) as listener:
+        node.endpoint |= {"host": ADDRESS, "port": listener.getsockname()[1]}
+        threading.Thread(target=serve, daemon=True).start()
+        found = node.inspect()
+    assert found["served"]["id"] != found["stored"]["id"]
+    assert (found["handshake_problem"] is None) == trusts_node
