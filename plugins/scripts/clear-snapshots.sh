@@ -5,7 +5,7 @@
 # C* dc-parallel: true
 # C* nodetool: true
 # C* roles: irreversible
-# C* group: data
+# C* group: sstables
 # C* position: 70
 # C* example: -c prod --older-than 30d --dry-run
 # C* example: -c prod --older-than 30d

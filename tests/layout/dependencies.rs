@@ -3,7 +3,7 @@ use crate::workspace::DependencyGraph;
 use std::collections::BTreeSet;
 
 /// Each crate and those of ours that it may be built with. Dev-dependencies are free.
-const RULES: [(&str, &[&str]); 35] = [
+const RULES: [(&str, &[&str]); 36] = [
     ("contract", &[]),
     ("ring", &[]),
     ("schedule", &["contract", "ring"]),
@@ -24,6 +24,7 @@ const RULES: [(&str, &[&str]); 35] = [
     ("sql", &["ports", "tls"]),
     ("store", &["contract", "journal", "ports", "ring", "schedule", "sql"]),
     ("notify", &["ports", "spec", "tls"]),
+    ("prometheus", &["ports", "schedule", "spec", "tls"]),
     ("provider", &["ports", "ring"]),
     ("catalog", &["bundled", "contract", "ports", "spec", "ssh"]),
     // Bytes by their digests: it knows neither plugins nor clusters.
@@ -40,9 +41,28 @@ const RULES: [(&str, &[&str]); 35] = [
     (
         "engine",
         &[
-            "actions", "bundled", "catalog", "contract", "cql", "dial", "jmx", "journal",
-            "nodetool", "notify", "ports", "provider", "registry", "ring", "runner", "schedule",
-            "spec", "ssh", "store", "views", "wasm",
+            "actions",
+            "bundled",
+            "catalog",
+            "contract",
+            "cql",
+            "dial",
+            "jmx",
+            "journal",
+            "nodetool",
+            "notify",
+            "ports",
+            "prometheus",
+            "provider",
+            "registry",
+            "ring",
+            "runner",
+            "schedule",
+            "spec",
+            "ssh",
+            "store",
+            "views",
+            "wasm",
         ],
     ),
     // A client of the engine, which alone drives jobs.

@@ -16,7 +16,7 @@ const PURE: [&str; 9] = [
 
 /// Other people's crates that may be linked into a pure one: data in, data out. Read a crate before
 /// you add it: no files, no sockets, no threads, no clock, no environment.
-const DATA_ONLY: [&str; 17] = [
+const DATA_ONLY: [&str; 18] = [
     // Without its default features, which bring chrono and the clock.
     "croner",
     "data-encoding",
@@ -34,6 +34,7 @@ const DATA_ONLY: [&str; 17] = [
     "serde",
     "serde_core",
     "serde_json",
+    "shlex",
     "thiserror",
     "zeroize",
     "zmij",

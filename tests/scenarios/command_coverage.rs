@@ -9,6 +9,7 @@ use std::{collections::BTreeSet, fs, path::Path, thread};
 /// Each bundled command, and a scenario that completes it on every cluster that it shuts down.
 const SCENARIOS: &[(&str, &str)] = &[
     ("add-dc", "data_centers::nodes_join_in_turn_before_the_alter"),
+    ("advise", "advise::is_quiet_until_faults_appear_and_takes_waivers"),
     ("assassinate", "assassinate::retries_from_other_nodes_despite_kills"),
     ("backup", "backup::restore_returns_rows_and_refuses_damaged_file"),
     ("backups", "backup_store::backup_is_complete_only_with_every_node"),
@@ -19,11 +20,14 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("configure", "kills::configure_writes_atomically_and_restarts_once"),
     ("create", "create::revived_default_role_is_locked_before_any_node_opens"),
     ("delete", "delete::purges_only_without_clients_and_with_consent"),
+    ("drift", "drift::names_edits_live_changes_and_unknown_nodes"),
     ("flatten", "flatten::flatten_keeps_rows_and_host_id"),
     ("flush", "bundled_scripts::status_and_flush_reach_every_node"),
     ("grow", "grow::install_and_join_survive_kills"),
     ("list-snapshots", "snapshots::list_includes_a_node_that_is_down"),
+    ("metric", "health_checks::metric_reports_and_holds_a_repair"),
     ("move-dc", "data_centers::num_tokens_changes_in_a_live_cluster"),
+    ("no-slowdown", "health_checks::shipped_check_says_that_it_has_nothing_to_compare"),
     ("node-start", "maintenance::mark_binds_other_jobs_and_the_server"),
     ("node-stop", "maintenance::mark_binds_other_jobs_and_the_server"),
     ("reboot", "reboots::reboots_machines_in_turn_whatever_their_behaviour"),
@@ -32,6 +36,7 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("repair", "repair::segments_cover_ring_despite_stuck_compactions"),
     ("replace", "replace::install_and_replacement_survive_kills"),
     ("replace", "replace_all::replaces_one_rack_after_consent"),
+    ("replication", "replication::raises_one_step_at_a_time_and_lowers"),
     ("restart", "versions::restarts_4_0_cluster"),
     ("restore", "backup::restore_returns_rows_and_refuses_damaged_file"),
     ("restore-cluster", "restore_cluster::empty_hosts_get_tokens_and_rows_of_their_racks"),
@@ -42,6 +47,7 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("shrink", "shrink::only_seed_leaves_despite_kills"),
     ("snapshot", "kills::each_script_runs_once"),
     ("status", "bundled_scripts::status_and_flush_reach_every_node"),
+    ("tls", "tls::plain_cluster_has_no_finding_and_no_rotation"),
     ("upgrade", "upgrade::upgrade_pauses_after_canary_and_before_sstables"),
     ("upgradesstables", "bundled_scripts::upgradesstables_needs_one_release"),
 ];

@@ -9,6 +9,7 @@ mod emergencies;
 mod lifecycle;
 mod page;
 mod page_names;
+mod prevention;
 mod reader;
 mod report;
 mod shown_output;
@@ -89,6 +90,7 @@ fn every_page_is_followed() {
         include_str!("manual/backups.rs"),
         include_str!("manual/emergencies.rs"),
         include_str!("manual/lifecycle.rs"),
+        include_str!("manual/prevention.rs"),
         include_str!("manual/report.rs"),
     ]
     .concat();

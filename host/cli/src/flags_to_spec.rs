@@ -58,7 +58,10 @@ pub(crate) fn from_matches(
         ..guarded(&order.guarantee.kept)
     };
     spec.impact = order.impact.map(Into::into);
-    spec.gates.clone_from(&order.gate);
+    spec.set_gates(order.gate);
+    spec.checks.given = order.health_check;
+    spec.checks.prometheus_url = order.prometheus_url;
+    spec.checks.prometheus_login = order.prometheus_login_from;
     spec.disabled_gates.clone_from(&order.no_gate);
     spec.limits = LimitSettings {
         timeout_ms: order.timeout,
@@ -90,6 +93,7 @@ pub(crate) fn from_matches(
     spec.output_directory = job.output_directory;
     spec.notify = spec.notify.with_changes(parse_group::<NotifyArgs>(matches)?.into());
     read_command_arguments(&mut spec, manifest, matches);
+    crate::upload_directories::expand(&mut spec, manifest)?;
     Ok((spec, passwords))
 }
 
@@ -377,6 +381,8 @@ mod tests {
              --sudo-args '-g ops' --nodetool 'docker exec c nodetool' --jmx-port 7299 --jmx-username ops \
              --jmx-password-file /jmx --jmx-args '--ssl -Dx=y' --nodetool-timeout 2m --enforced-job-id OPS-1 \
              --output-directory /out",
+            "run --seed-host a --gate mine --health-check 'disk=run -- df \"a b\"' --prometheus-url http://p \
+             --prometheus-login-from env:P",
             "run --seed-host a --ask-ssh-password --sudo --jmx-username ops --jmx-passwordfile /on/nodes --max-out 3",
             "run --seed-host a --notify 'mail -s \"$QUORATE_TEXT\" ops' --notify=-x --notify-url https://hooks.example \
              --notify-url-file /url --notify-after 30m",

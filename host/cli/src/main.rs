@@ -34,6 +34,7 @@ mod shell;
 mod stage_question;
 mod terminal_client;
 mod ui;
+mod upload_directories;
 mod usage_errors;
 mod verbs;
 mod version;

@@ -16,6 +16,7 @@ use crate::{
         job_cql, notifier_setup,
         run_locked_jobs::{JobExecutor, LockedJob},
     },
+    health_checks::evaluation::CheckRunner,
     machines::open_provider,
     preflight::{PreflightContext, unchecked_joins},
     prepare::build_jobs::{PreparedJob, prepare_jobs, prepare_jobs_from},
@@ -388,6 +389,7 @@ impl ClusterLauncher<'_> {
             lease_settings: self.request.lease_settings(),
             provider: self.provider.clone(),
             statements: self.statements.clone(),
+            checks: CheckRunner::new(self.session, self.request.checks.clone(), self.access),
             secrets: self.secrets.values(),
             uploads: self.request.uploads.clone(),
         }

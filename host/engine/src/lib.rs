@@ -14,6 +14,7 @@ mod control;
 mod cql_requests;
 mod error;
 mod execute;
+mod health_checks;
 mod hosts;
 mod inspect;
 mod installation;

@@ -5,6 +5,7 @@
 mod dependencies;
 mod effects;
 mod event_batches;
+mod health_checks;
 mod instruction_intake;
 mod job_results;
 mod lease_renewal;
@@ -468,6 +469,9 @@ impl Driver {
     /// Starts a round if one is due, then waits for the next thing to handle.
     async fn next_wakeup(&mut self) -> Wakeup {
         let mut deadline = self.next_deadline();
+        if let Some(at) = self.begin_due_checks() {
+            deadline = Some(earlier(deadline, at));
+        }
         let mut new_round = None;
         if self.round.is_none()
             && let Some(at) = self.scheduler.next_round_at(self.now())

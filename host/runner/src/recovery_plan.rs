@@ -95,8 +95,7 @@ impl RecoveryPlan {
         let failed = view.job.in_phase(NodePhase::Failed).filter(|id| view.job.may_retry(*id));
         let retry_nodes: BTreeSet<NodeId> = failed.filter(is_wanted).collect();
         let interrupted = replayable_runs(view, records)?;
-        let waits =
-            has(NodePhase::Waiting) || has(NodePhase::Confirming) || view.job.has_pending_stage();
+        let waits = has(NodePhase::Waiting) || has(NodePhase::Confirming) || has_later_work(view);
         if retry_nodes.is_empty() && interrupted.is_empty() && !waits {
             return Err(RecoveryError::NothingLeft);
         }
@@ -119,8 +118,7 @@ impl RecoveryPlan {
         };
         // A job that was never started has no run.
         let is_finished = view.job.end().is_some() || !view.job.has_ever_run();
-        if is_finished || !view.job.nodes().values().any(is_active) && !view.job.has_pending_stage()
-        {
+        if is_finished || !view.job.nodes().values().any(is_active) && !has_later_work(view) {
             return Err(RecoveryError::NothingLeft);
         }
         let interrupted = replayable_runs(view, records)?;
@@ -134,6 +132,11 @@ impl RecoveryPlan {
         self.stop_after = Some(0);
         self.retry_nodes.clear();
     }
+}
+
+/// Returns `true` if a stage or the last evaluation of the health checks is still to come.
+fn has_later_work(view: &JobView) -> bool {
+    view.job.has_pending_stage() || view.job.awaits_only_checks()
 }
 
 fn journalled_repairs(records: &[JournalEntry]) -> Vec<RepairedRanges> {

@@ -17,7 +17,12 @@ use std::{
 use tokio::process::Child;
 
 /// The lines that cannot run beside a simulated cluster, and the suite that runs each.
-pub const RUN_BY_SUITES: [(&str, &str); 8] = [
+pub const RUN_BY_SUITES: [(&str, &str); 13] = [
+    ("quorate tls rotate -c prod --cert certs/", "ledger-changes"),
+    ("quorate tls rotate -c prod --cert certs/ --ca new-ca.pem", "ledger-changes"),
+    ("quorate tls enable -c prod --cert certs/ --ca ca.pem", "ledger-changes"),
+    ("quorate cluster set prod --cql-tls --cql-ca ca.pem", "ledger-changes"),
+    ("quorate tls enable -c prod --for client --require-clients", "ledger-changes"),
     ("sudo apt install ./quorate_0.1.0_amd64.deb", "packages"),
     (
         "rustup target add wasm32-wasip2 && cargo install --locked --git URL quorate-cli",

@@ -33,7 +33,7 @@ pub(crate) struct SkipArgs {
 #[derive(Clone, Debug, Args)]
 #[command(group = ArgGroup::new("setting").required(true).multiple(true)
     .args(["max_concurrency", "max_failures", "node_done_pause", "between", "not_between", "any_time",
-           "tunables", "yes_through", "soak"]))]
+           "tunables", "yes_through", "soak", "no_gate"]))]
 pub(crate) struct SetArgs {
     /// Job id, a prefix of it, or `last`
     pub(crate) job: String,
@@ -46,6 +46,9 @@ pub(crate) struct SetArgs {
     /// Length of the next soak (the wait between two stages)
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     soak: Option<u64>,
+    /// Go on without one of your own health checks
+    #[arg(long, value_name = "NAME")]
+    no_gate: Vec<String>,
     /// Work on at most N nodes at a time
     #[arg(short = 'j', long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     max_concurrency: Option<u32>,
@@ -77,6 +80,7 @@ impl SetArgs {
         ]
         .into_iter()
         .flatten()
+        .chain(self.no_gate.iter().cloned().map(JobSetting::NoGate))
         .collect()
     }
 }

@@ -1,9 +1,13 @@
 //! Flags for order, concurrency, gates and the consistency guarantee.
-use super::{ShorthandArgs, parse_duration, windows::WindowArgs};
+use super::{
+    ShorthandArgs, parse_duration, secret_reference::SecretReferenceParser, windows::WindowArgs,
+};
 use clap::{Args, ValueEnum};
 use quorate_ring::Keyspace;
-use quorate_schedule::{FailureBudget, Gate, Impact, MaxOut};
-use quorate_spec::{KeepLevel, parse_failure_budget, parse_max_out};
+use quorate_schedule::{FailureBudget, Impact, MaxOut};
+use quorate_spec::{
+    GateChoice, HealthCheck, KeepLevel, SecretReference, parse_failure_budget, parse_max_out,
+};
 
 /// In which order, and how many at a time.
 #[derive(Clone, Debug, Args)]
@@ -73,10 +77,23 @@ pub(crate) struct OrderArgs {
     /// Add a health check
     ///
     /// On the node: new-process, schema-agreed, 'pending-compactions<20', 'latency<250ms'. On the
-    /// node and on its other replicas: no-repair, no-streams, 'hints<1'.
+    /// node and on its other replicas: no-repair, no-streams, 'hints<1'. On clients'
+    /// requests: no-slowdown. Or the name of a saved --health-check.
     #[arg(long, help_heading = "Health checks", value_name = "CHECK")]
-    pub(crate) gate: Vec<Gate>,
-    /// Turn off one of the command's health checks
+    pub(crate) gate: Vec<GateChoice>,
+    /// Define a health check that must pass before each node
+    ///
+    /// CHECK is a command that only reads, such as 'run -- PROGRAM' or 'metric BEAN --below 5', or
+    /// 'prometheus QUERY < LIMIT'. May be repeated.
+    #[arg(long, help_heading = "Health checks", value_name = "NAME=CHECK")]
+    pub(crate) health_check: Vec<HealthCheck>,
+    /// Address of Prometheus, for --health-check
+    #[arg(long, help_heading = "Health checks", value_name = "URL")]
+    pub(crate) prometheus_url: Option<String>,
+    /// Its USER:PASSWORD or bearer token: file:PATH, env:NAME or exec:COMMAND
+    #[arg(long, help_heading = "Health checks", value_name = "SOURCE", value_parser = SecretReferenceParser)]
+    pub(crate) prometheus_login_from: Option<SecretReference>,
+    /// Turn off one of the command's or the cluster's health checks
     ///
     /// To turn off a basic check (serving, sees-others, schema, streams), add --force.
     #[arg(long, help_heading = "Health checks", value_name = "NAME")]

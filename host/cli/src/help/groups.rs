@@ -12,14 +12,14 @@ pub(super) struct Group {
     verbs: &'static [(u32, &'static [&'static str])],
 }
 
-pub(super) const GROUPS: [Group; 7] = [
+pub(super) const GROUPS: [Group; 8] = [
     Group {
         title: "Set up and check",
         declared: Some(HelpGroup::Check),
         is_brief: false,
         verbs: &[
             (10, &["demo", "cluster", "doctor", "health", "node"]),
-            (60, &["topology", "plan", "cql", "stress"]),
+            (60, &["topology", "plan", "cql"]),
         ],
     },
     Group {
@@ -47,7 +47,13 @@ pub(super) const GROUPS: [Group; 7] = [
         )],
     },
     Group {
-        title: "Maintain SSTables",
+        title: "Find faults, and measure",
+        declared: Some(HelpGroup::Measure),
+        is_brief: true,
+        verbs: &[(90, &["stress"])],
+    },
+    Group {
+        title: "Maintain SSTables and snapshots",
         declared: Some(HelpGroup::Sstables),
         is_brief: true,
         verbs: &[],

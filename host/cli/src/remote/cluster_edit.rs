@@ -3,8 +3,8 @@ use super::{api_client::ApiClient, commands::fetch_commands};
 use crate::{args::ClusterEditArgs, verbs::cluster::change};
 use quorate_engine::{ClusterChange, EngineError};
 use quorate_spec::{
-    ClusterSpec, PROTECT_SETTING, PROVIDER_SETTING, SettingValue, find_setting,
-    merge_provider_settings, remove_provider_setting,
+    ClusterSpec, KEYED_SETTINGS, PROTECT_SETTING, SettingValue, UNSET_HINT, find_setting,
+    merge_entries, remove_entry,
 };
 
 pub(super) fn read_flags(
@@ -25,13 +25,10 @@ fn unset(spec: &mut ClusterSpec, key: &str) -> bool {
             }
             None => spec.arguments.remove(rest).is_some(),
         },
-        Some((PROVIDER_SETTING, entry)) => {
-            let mut entries = spec.texts(PROVIDER_SETTING);
-            remove_provider_setting(&mut entries, entry)
-                && spec
-                    .settings
-                    .insert(PROVIDER_SETTING.into(), SettingValue::List(entries))
-                    .is_some()
+        Some((list, entry)) if KEYED_SETTINGS.contains(&list) => {
+            let mut entries = spec.texts(list);
+            remove_entry(&mut entries, entry)
+                && spec.settings.insert(list.into(), SettingValue::List(entries)).is_some()
         }
         // A server keeps the protection if the key is only left out.
         None if key == PROTECT_SETTING => {
@@ -49,8 +46,9 @@ pub(super) fn edited(
     change: ClusterChange,
 ) -> Result<ClusterSpec, EngineError> {
     if let Some(key) = change.unset.iter().find(|key| !unset(&mut spec, key)) {
-        return Err(EngineError::usage(format!("--unset: the cluster has no key '{key}'"))
-            .hint("write KEY, labels.KEY, provider-setting.KEY or arguments.COMMAND.NAME"));
+        return Err(
+            EngineError::usage(format!("--unset: the cluster has no key '{key}'")).hint(UNSET_HINT)
+        );
     }
     let ClusterSpec { mut settings, arguments, labels } = change.values;
     // Dropping a blackout must be asked for, with `--unset`.
@@ -60,9 +58,9 @@ pub(super) fn edited(
         all.extend(new.texts().into_iter().filter(|text| !old.texts().contains(text)));
         *new = SettingValue::List(all);
     }
-    if let Some(new) = settings.get_mut(PROVIDER_SETTING) {
-        *new =
-            SettingValue::List(merge_provider_settings(spec.texts(PROVIDER_SETTING), new.texts()));
+    for (key, new) in settings.iter_mut().filter(|(key, _)| KEYED_SETTINGS.contains(&key.as_str()))
+    {
+        *new = SettingValue::List(merge_entries(spec.texts(key), new.texts()));
     }
     // A new source of a password takes the place of the old one.
     for setting in settings.keys().filter_map(|key| find_setting(key)) {

@@ -128,6 +128,7 @@ pub(super) fn set(client: &ApiClient, args: &SetArgs) -> Result<u8, EngineError>
             JobSetting::NodeDonePause(ms) => body.node_done_pause = Some(duration_text(ms)),
             JobSetting::YesThrough(stage) => body.yes_through = Some(stage),
             JobSetting::Soak(ms) => body.soak = Some(duration_text(ms)),
+            JobSetting::NoGate(name) => body.no_gate.push(name),
             JobSetting::Windows(windows) => {
                 body.any_time = windows.is_empty();
                 body.between = texts(&windows.between);

@@ -123,6 +123,7 @@ pub(super) fn demo_spec(mut spec: SimSpec, name: &str, rf: usize) -> SimSpec {
     // Without files of their own, the nodes' shells would find a real Cassandra of this machine.
     spec.data_directories = 2;
     spec.stores_rows = true;
+    spec.shows_processes = true;
     spec.spares = SPARES;
     spec.keyspaces = KeyspaceSpec::stock();
     let factors: Vec<_> = spec.data_centers.iter().map(|dc| (dc.name.as_str(), rf)).collect();

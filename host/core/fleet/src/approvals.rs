@@ -214,6 +214,7 @@ pub fn loosens(setting: &JobSetting, policy: &Policy, targets: usize) -> bool {
         JobSetting::NodeDonePause(ms) => *ms < policy.node_done_pause_ms,
         JobSetting::Windows(windows) => !policy.windows.is_empty() && *windows != policy.windows,
         JobSetting::Soak(ms) => policy.stages.iter().any(|stage| *ms < stage.planned.soak_ms),
+        JobSetting::NoGate(_) => true,
         // All stages belong to the approved command. A tunable has its own declaration.
         JobSetting::YesThrough(_) | JobSetting::Tunable { .. } => false,
     }
@@ -223,7 +224,7 @@ impl Fleet {
     /// Checks that the caller may give a task's job a setting that [`loosens`] it.
     ///
     /// # Errors
-    /// The task weakens a safety check, and the caller is no admin.
+    /// The task or the setting weakens a safety check, and the caller is no admin.
     pub fn check_may_loosen(
         &self,
         caller: &Token,
@@ -231,6 +232,12 @@ impl Fleet {
         setting: &JobSetting,
     ) -> Result<(), Refusal> {
         let flags = task.weakenings(self.cluster_for(caller, &task.cluster)?).join(", ");
+        if matches!(setting, JobSetting::NoGate(_)) && caller.role != Role::Admin {
+            let message = format!("only an admin may set {setting}");
+            let hint =
+                "ask an admin; or cancel the task, and queue it with that flag for an approval";
+            return Err(Refusal::forbidden("admin-needed", message, hint));
+        }
         if flags.is_empty() || caller.role == Role::Admin {
             return Ok(());
         }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt::Display, net::IpAddr};
 
 /// The saved settings that a request may ignore. All others say how the cluster is reached.
-const OPTIONAL_SETTINGS: [&str; 9] = [
+const OPTIONAL_SETTINGS: [&str; 10] = [
     "between",
     "not-between",
     "keep",
@@ -24,6 +24,7 @@ const OPTIONAL_SETTINGS: [&str; 9] = [
     "stable",
     "round-pause",
     quorate_spec::STORE_KEY_SETTING,
+    quorate_spec::HEALTH_CHECK_SETTING,
 ];
 
 /// The maximum size of a request as JSON. The journal keeps a copy with each task for ever.
@@ -330,7 +331,7 @@ impl TaskRequest {
         guarantee.allow_topology_change = self.allow_topology_change;
         guarantee.strict = true;
         (spec.impact, spec.force) = (self.impact, self.force);
-        spec.gates = parse_all("gate", &self.gate, str::parse)?;
+        spec.set_gates(parse_all("gate", &self.gate, str::parse)?);
         spec.disabled_gates.clone_from(&self.no_gate);
         spec.lease.steal.clone_from(&self.steal_lease);
         spec.lease.accept_missing = self.accept_missing_leases;

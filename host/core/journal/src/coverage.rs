@@ -19,7 +19,7 @@ mod repair_times;
 mod table_status;
 
 pub use backup::{BackupReports, ChangedBackups, CompleteBackup};
-pub use backup_rings::{backup_context, group_rings, ring_record};
+pub use backup_rings::{backup_context, group_rings, replication_maps, ring_record};
 pub use cluster_history::{ClusterHistory, TableSchema, identity_keys};
 pub use drills::{Drill, DrillReader, Drills};
 pub use job_stores::JobStores;

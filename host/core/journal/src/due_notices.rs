@@ -249,6 +249,7 @@ impl NoticeState {
             | Transition::TopologyRead(_)
             | Transition::TopologyChanged(_)
             | Transition::Proposed(_)
+            | Transition::Checked { .. }
             | Transition::Stopping { .. } => {}
         }
     }

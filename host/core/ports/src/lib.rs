@@ -10,6 +10,7 @@ mod control;
 mod cql;
 mod fence;
 mod files;
+mod health_checks;
 mod jmx;
 mod lease;
 mod logins;
@@ -38,6 +39,7 @@ pub use cql::{
 };
 pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir};
 pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
+pub use health_checks::{CheckReport, CheckRequest, HealthChecks};
 pub use jmx::{BeanError, Invoked, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
 pub use lease::{KnownWork, Lease, Leases};
 pub use logins::LoginTransport;

@@ -44,6 +44,8 @@ pub struct JobSettings {
     pub yes_through: Option<String>,
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub soak: Option<String>,
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub no_gate: Vec<String>,
     /// NAME=VALUE.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub arguments: Vec<String>,

@@ -54,7 +54,7 @@ pub enum RoundQuery {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "unknown health check {name}; use new-process, schema-agreed, no-repair, no-streams, \
-     pending-compactions<N, hints<N or latency<Nms, with N above 0"
+     pending-compactions<N, hints<N or latency<Nms, with N above 0, or the name of your own"
 )]
 pub struct UnknownGate {
     /// The requested name.

@@ -1,8 +1,8 @@
 //! The reasons why a node waits. They are values, so the plan, the board, JSON and explanations all
 //! show the same one.
 use crate::{
-    ChangeViolation, Consistency, GaugeExcess, MissingLease, OutCause, StopCause, Suspicion,
-    ZonedTime,
+    ChangeViolation, CheckProblem, CheckState, Consistency, GaugeExcess, MissingLease, OutCause,
+    StopCause, Suspicion, ZonedTime,
 };
 use alloc::{
     boxed::Box,
@@ -60,6 +60,8 @@ pub enum HoldReason {
         /// Which work, and how much.
         excess: GaugeExcess,
     },
+    /// One of the operator's own health checks has not passed.
+    Check(CheckProblem),
     /// A down target runs first and alone.
     DownFirst(NodeId),
     /// Strategy `one`: another node runs.
@@ -240,7 +242,9 @@ impl HoldReason {
             | Self::GroupFull(_)
             | Self::Concurrency(_)
             | Self::StageConcurrency(_) => ClearedBy::ThisJob,
+            Self::Check(CheckProblem { state: CheckState::Running, .. }) => ClearedBy::Time(None),
             Self::TopologyChange(_)
+            | Self::Check(_)
             | Self::RingChange(_)
             | Self::Unsettled(_)
             | Self::NoBaseline(_)
@@ -292,6 +296,7 @@ impl HoldReason {
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::Alarm(what) => format!("checking the cluster again: {what}"),
             Self::Busy { node, excess } => format!("{} {}", name(*node), excess.text()),
+            Self::Check(problem) => problem.text(),
             Self::DownFirst(node) => {
                 format!("{} was down and goes first, alone", name(*node))
             }
@@ -348,6 +353,7 @@ impl HoldReason {
             Self::Suspected(_) => "suspected",
             Self::Alarm(_) => "alarm",
             Self::Busy { .. } => "busy",
+            Self::Check(_) => "health-check",
             Self::DownFirst(_) => "down-first",
             Self::OneAtATime(_) => "one-at-a-time",
             Self::DataCenterFirst(_) => "data-center-first",

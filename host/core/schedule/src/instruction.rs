@@ -51,6 +51,8 @@ pub enum JobSetting {
     YesThrough(String),
     /// The next soak, in milliseconds.
     Soak(u64),
+    /// The job goes on without the operator's own health check of this name.
+    NoGate(String),
     /// An argument of the command.
     Tunable {
         /// The argument's name.
@@ -125,6 +127,7 @@ impl fmt::Display for JobSetting {
             Self::Windows(windows) => return windows.fmt(f),
             Self::YesThrough(stage) => ("yes-through", stage.clone()),
             Self::Soak(ms) => ("soak", format!("{ms}ms")),
+            Self::NoGate(name) => ("no-gate", name.clone()),
             Self::Tunable { name, value: Value::String(text) } => {
                 return write!(f, "{name}={text}");
             }

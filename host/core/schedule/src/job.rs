@@ -3,6 +3,7 @@
 //! Readers rebuild it with [`Job::apply`]. The [`crate::Scheduler`] decides the next transitions.
 
 mod cluster_changes;
+mod health_checks;
 mod instructions;
 mod machines;
 mod ring_changes;
@@ -20,6 +21,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use health_checks::CheckHistory;
 use quorate_ring::{NodeId, Topology};
 use serde_json::Value;
 use window_state::WindowState;
@@ -54,6 +56,7 @@ pub struct Job {
     /// Per release the number of schema versions when the job was made.
     schema_before: BTreeMap<String, usize>,
     state: JobState,
+    checks: CheckHistory,
     /// The guard and the order of targets. Built on first use, so a fold over records never builds
     /// it.
     scheduling: Option<SchedulingState>,
@@ -92,6 +95,7 @@ impl Job {
             machines: BTreeMap::new(),
             tunables: BTreeMap::new(),
             state: JobState { nodes, has_stages, ..JobState::default() },
+            checks: CheckHistory::default(),
             scheduling: None,
             window_state: WindowState::default(),
         })
@@ -246,6 +250,7 @@ impl Job {
         at: u64,
     ) -> Result<(), IllegalTransition> {
         self.state.apply(transition, at, self.policy.observes())?;
+        self.update_check_history(transition, at);
         self.update_limits(transition);
         Ok(())
     }

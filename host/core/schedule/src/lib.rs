@@ -5,6 +5,7 @@
 #![no_std]
 extern crate alloc;
 
+mod check_problem;
 mod conflict_graph;
 mod consistency;
 mod duration_units;
@@ -49,6 +50,7 @@ mod window;
 mod window_forecast;
 mod window_set;
 
+pub use check_problem::{CheckProblem, CheckState, CheckValues, CheckVerdict};
 pub use consistency::{Consistency, UnknownConsistency};
 pub use duration_units::parse_duration_units;
 pub use fault_evidence::{

@@ -138,6 +138,8 @@ pub enum StopCause {
     TopologyUnreadable(String),
     /// The next change of the ring cannot start without the operator. Holds the reason.
     ChangeRefused(String),
+    /// All nodes are done, but a health check has not passed since.
+    CheckFailed(crate::CheckProblem),
 }
 
 impl StopCause {
@@ -159,6 +161,7 @@ impl StopCause {
             Self::NoWayBack { .. } => "no-way-back",
             Self::TopologyUnreadable(_) => "no-map",
             Self::ChangeRefused(_) => "change-refused",
+            Self::CheckFailed(_) => "health-check",
         }
     }
 }
@@ -174,6 +177,7 @@ impl fmt::Display for StopCause {
             Self::StopAfter(n) => write!(f, "{n} nodes only (--stop-after)"),
             Self::Requested => f.write_str("on request"),
             Self::ChangeRefused(reason) => f.write_str(reason),
+            Self::CheckFailed(problem) => write!(f, "after the last node, {}", problem.text()),
             Self::Cancelled(by) => write!(f, "cancelled by {by}"),
             Self::Stuck => {
                 f.write_str("the remaining nodes are blocked by nodes that did not come back")

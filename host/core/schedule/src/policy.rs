@@ -129,6 +129,9 @@ pub struct Policy {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     #[serde(rename = "no-gates")]
     pub disabled_gates: BTreeSet<Gate>,
+    /// The names of the operator's own health checks, which must pass before each start.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub checks: BTreeSet<String>,
     /// Data centers at the same time; otherwise one after the other.
     pub dc_parallel: bool,
     /// The maximum number of nodes running or unconfirmed at a time.
@@ -193,6 +196,7 @@ impl Default for Policy {
             impact: Impact::Down,
             gates: BTreeSet::new(),
             disabled_gates: BTreeSet::new(),
+            checks: BTreeSet::new(),
             dc_parallel: false,
             max_concurrency: None,
             max_failures: FailureBudget::Nodes(0),

@@ -8,6 +8,7 @@ mod activity;
 mod admission;
 mod advance;
 mod change_rules;
+mod check_results;
 mod claim_grants;
 mod confirmation;
 mod ending;
@@ -38,6 +39,7 @@ use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     vec::Vec,
 };
+use check_results::CheckResults;
 use claim_grants::ReplicaClaims;
 use confirmation::{Watchlist, deadline};
 use ending::replaces_stop_cause;
@@ -85,8 +87,8 @@ impl Scheduler {
     /// Creates the scheduler of a job that is new, or was rebuilt from its journal.
     pub fn new(job: Job) -> Self {
         Self {
+            observed: Observations { checks: CheckResults::of(&job), ..Observations::default() },
             job,
-            observed: Observations::default(),
             round_waits: RoundWaits::default(),
             watchlist: Watchlist::default(),
             readmissions: Readmissions::default(),
@@ -191,6 +193,18 @@ impl Scheduler {
         self.observed.history.note_observers(&self.job, &request.observers);
         self.standing_holds.outdate();
         request
+    }
+
+    /// Returns when the job's own health checks should be evaluated next, if at all.
+    pub fn next_checks_at(&self, now: u64) -> Option<u64> {
+        self.observed.checks.next_at(&self.job, &self.holds, now)
+    }
+
+    /// Begins an evaluation, which [`JobEvent::Checked`] must end. Returns the nodes to examine.
+    pub fn begin_checks(&mut self, now: u64) -> BTreeSet<NodeId> {
+        let nodes = self.job.nodes_to_check();
+        self.observed.checks.begin(nodes.len(), now);
+        nodes
     }
 
     /// Returns the nodes that each round queries about themselves, to confirm them.

@@ -186,6 +186,7 @@ impl JobState {
             | Transition::TopologyChanged(_)
             | Transition::Machine { .. }
             | Transition::Proposed(_)
+            | Transition::Checked { .. }
             | Transition::Stopping { .. }
             | Transition::Finished { .. } => return Ok(()),
         };
@@ -398,8 +399,9 @@ impl JobState {
                 self.down_first.get_or_insert_with(|| down.clone());
             }
             Transition::Suspected { nodes } => self.suspects.clone_from(nodes),
-            // The `Job` holds the topology and the machines.
+            // The `Job` holds the topology, the machines and the state of the checks.
             Transition::TopologyRead(_)
+            | Transition::Checked { .. }
             | Transition::TopologyChanged(_)
             | Transition::Machine { .. } => {}
             Transition::Proposed(proposed) => {

@@ -1,8 +1,8 @@
 //! The transitions that change a job. They are journalled, and applying them in order rebuilds the
 //! job.
 use crate::{
-    CheckedProposal, GateFailure, HoldReason, IssuedInstruction, MachineEvent, NodePhase, Outcome,
-    StopCause, Suspicion,
+    CheckProblem, CheckValues, CheckedProposal, GateFailure, HoldReason, IssuedInstruction,
+    MachineEvent, NodePhase, Outcome, StopCause, Suspicion,
 };
 use alloc::{
     boxed::Box,
@@ -170,6 +170,14 @@ pub enum Transition {
     Healthy {
         /// The node.
         node: NodeId,
+    },
+    /// The state of the operator's own health checks changed.
+    Checked {
+        /// Their most serious problem; `None` if all pass.
+        problem: Option<CheckProblem>,
+        /// The values of each check, when they pass for the first time.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        baselines: BTreeMap<String, CheckValues>,
     },
     /// The operator issued an instruction.
     Instructed {

@@ -220,6 +220,7 @@ impl ClusterSpec {
         let given = match key {
             "ssh-username" => &spec.login.user,
             "jmx-username" => &spec.nodetool.user,
+            "prometheus-url" => &spec.checks.prometheus_url,
             _ => &spec.cql.user,
         };
         self.settings.get(key).is_some_and(|saved| saved.texts().first() != given.as_ref())

@@ -1,6 +1,7 @@
 //! The settings of a named cluster: their keys, their types, and their places in a [`Spec`].
 use crate::{
-    JmxMode, JmxPassword, PasswordSource, QueryVia, SecretReference, Spec, TlsVerify,
+    HEALTH_CHECK_SETTING, HealthCheck, JmxMode, JmxPassword, PasswordSource, QueryVia,
+    SecretReference, Spec, TlsVerify,
     healing::{
         HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealSettings, parse_heal_command,
     },
@@ -347,6 +348,23 @@ pub const SETTINGS: &[Setting] = {
             spec.limits.set_round_pause(Some(parse_duration(value)?));
             Ok(())
         }),
+        Setting {
+            adds_up: true,
+            ..setting(HEALTH_CHECK_SETTING, List, |s, v| {
+                push(&mut s.checks.saved, v.parse::<HealthCheck>()?)
+            })
+            .credential(|s| s.checks.saved.clear())
+        },
+        setting("prometheus-url", Text, |s, v| some(&mut s.checks.prometheus_url, v))
+            .credential(|s| s.checks.prometheus_url = None),
+        Setting {
+            parent: Some("prometheus-url"),
+            user: Some("prometheus-url"),
+            ..setting("prometheus-login-from", Secret, |s, v| {
+                put(&mut s.checks.prometheus_login, Some(v.parse()?))
+            })
+            .credential(|s| s.checks.prometheus_login = None)
+        },
         setting("between", List, |s, v| push(&mut s.order.windows.between, window(v)?)),
         Setting {
             adds_up: true,

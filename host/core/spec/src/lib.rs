@@ -20,11 +20,14 @@ mod flag_spellings;
 mod follow_up_line;
 mod healing;
 mod healing_of_cluster;
+mod health_checks;
 mod jmx;
+mod keyed_settings;
 mod lease;
 mod login;
 mod notify;
 mod order_and_limits;
+mod prometheus_query;
 mod provider;
 mod roles;
 mod saved_flag_hints;
@@ -58,17 +61,19 @@ pub use flag_spellings::{FlagSpellings, RESPELLED_FLAGS, released_spelling};
 pub use healing::{
     HEAL_COMMAND_SETTING, HEAL_SETTING, HEAL_WAIT_SETTING, HealMode, HealRule, HealSettings,
 };
+pub use health_checks::{
+    CheckSettings, CheckSource, GateChoice, HEALTH_CHECK_SETTING, HealthCheck,
+};
 pub use jmx::{JmxMode, JmxSettings};
+pub use keyed_settings::{KEYED_SETTINGS, UNSET_HINT, merge_entries, remove_entry};
 pub use lease::LeaseOptions;
 pub use login::{JmxPassword, LoginSettings, NodetoolSettings, PasswordSource, SudoSettings};
 pub use notify::{NotifyChanges, NotifySettings, WebAddress};
 pub use order_and_limits::{
     GuaranteeSettings, KeepLevel, LimitSettings, OrderSettings, parse_failure_budget, parse_max_out,
 };
-pub use provider::{
-    BUNDLED_PROVIDERS, PROVIDER_SETTING, ProviderSettings, add_provider_setting,
-    merge_provider_settings, remove_provider_setting,
-};
+pub use prometheus_query::PrometheusQuery;
+pub use provider::{BUNDLED_PROVIDERS, PROVIDER_SETTING, ProviderSettings, add_provider_setting};
 pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles, rename_flags};
 pub use secret_reference::SecretReference;
 pub use store_urls::store_urls;
@@ -162,6 +167,9 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "no-gates")]
     pub disabled_gates: Vec<String>,
+    /// The operator's own health checks.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub checks: CheckSettings,
     /// How long things may take.
     #[serde(default, skip_serializing_if = "is_default")]
     pub limits: LimitSettings,
@@ -217,6 +225,7 @@ impl Spec {
             impact: None,
             gates: Vec::new(),
             disabled_gates: Vec::new(),
+            checks: CheckSettings::default(),
             limits: LimitSettings::default(),
             force: false,
             confirm: Vec::new(),
@@ -243,7 +252,8 @@ impl Spec {
                 None
             }
         };
-        let all = [ssh, jmx, self.cql.password_from.as_ref()].into_iter().flatten();
+        let others = [&self.cql.password_from, &self.checks.prometheus_login].map(Option::as_ref);
+        let all = [ssh, jmx].into_iter().chain(others).flatten();
         let arguments = self.arguments.values().filter_map(|value| match value {
             ArgumentValue::Texts(texts) => texts.first()?.strip_prefix("exec:"),
             ArgumentValue::Flag(_) => None,
@@ -273,6 +283,7 @@ impl Spec {
         let named = targets.into_iter().chain(others).flatten();
         let several = self.login.identity_files.iter_mut().chain(&mut self.notify.url_files);
         let of_clients = self.nodetool.jmx.paths_mut().chain(self.cql.paths_mut());
-        named.chain(password).chain(jmx).chain(several).chain(of_clients)
+        let prometheus = self.checks.prometheus_login.as_mut().and_then(SecretReference::path_mut);
+        named.chain(password).chain(jmx).chain(prometheus).chain(several).chain(of_clients)
     }
 }

@@ -51,17 +51,3 @@ pub fn add_provider_setting(all: &mut BTreeMap<String, String>, text: &str) -> R
         Some(_) => Err(format!("the key {key} is given twice")),
     }
 }
-
-/// Removes the entry with the key of `text`, which is `KEY` or `KEY=VALUE`. Returns `false` if
-/// there was none.
-pub fn remove_provider_setting(entries: &mut Vec<String>, text: &str) -> bool {
-    entries.extract_if(.., |it| it.split('=').next() == text.split('=').next()).count() > 0
-}
-
-/// Returns the `new` entries, after the `saved` ones that have other keys.
-pub fn merge_provider_settings(mut saved: Vec<String>, new: Vec<String>) -> Vec<String> {
-    for entry in &new {
-        remove_provider_setting(&mut saved, entry);
-    }
-    [saved, new].concat()
-}

@@ -240,8 +240,12 @@ pub fn remove_ungranted_roles(manifest: &mut Manifest) -> bool {
     let before = CommandRoles::of(manifest);
     let by_name = legacy_names::command_role(&manifest.name);
     if let Some(roles) = &mut manifest.roles {
-        let without_grant =
-            [CommandRole::RebootsMachine, CommandRole::Irreversible, CommandRole::Repair];
+        let without_grant = [
+            CommandRole::RebootsMachine,
+            CommandRole::Irreversible,
+            CommandRole::Repair,
+            CommandRole::HealthCheck,
+        ];
         roles.retain(|role| without_grant.contains(role) || Some(*role) == by_name);
     }
     for argument in &mut manifest.arguments {

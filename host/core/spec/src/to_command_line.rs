@@ -257,7 +257,11 @@ impl Spec {
             Impact::Down => "down",
         });
         line.value("--impact", impact.map(str::to_owned));
-        line.values("--gate", self.gates.iter().map(ToString::to_string));
+        line.values("--gate", self.gate_texts());
+        line.values("--health-check", self.checks.given.iter().map(ToString::to_string));
+        line.value("--prometheus-url", self.checks.prometheus_url.clone());
+        let login = self.checks.prometheus_login.as_ref();
+        line.value("--prometheus-login-from", login.map(ToString::to_string));
         line.values("--no-gate", self.disabled_gates.iter().cloned());
         line.flag("--force", self.force);
         line.value("--steal-lease", self.lease.steal.clone());

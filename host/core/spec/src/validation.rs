@@ -86,6 +86,7 @@ impl Spec {
                 spec_error(format!("--enforced-job-id {id:?}: {message}"), "")
             })?;
         }
+        self.checks.validate().map_err(|why| spec_error(why, ""))?;
         if let Some(tag) = &self.provider.tag {
             check_job_id(tag).map_err(|why| spec_error(format!("--provider-tag: {why}"), ""))?;
         }

@@ -81,6 +81,9 @@ pub struct DryRunReport {
     /// The backups in the job's store; `None` if the checks have not listed them.
     #[serde(skip)]
     pub backups: Option<Vec<ListedBackup>>,
+    /// The findings of the checks. They are among the warnings too.
+    #[serde(skip)]
+    pub findings: Vec<String>,
     /// The command's further information.
     pub notes: Vec<CheckRemark>,
     /// The warnings of the checks.

@@ -156,6 +156,17 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
         Transition::StageStarted { nodes } => {
             Some((None, stage_started_text(view, nodes.len(), at)?))
         }
+        // The hold of a waiting node has the same text.
+        Transition::Checked { problem: Some(_), .. }
+            if view.job.in_phase(NodePhase::Waiting).next().is_some() =>
+        {
+            None
+        }
+        Transition::Checked { problem: Some(problem), .. } => Some((None, problem.text())),
+        Transition::Checked { problem: None, .. } => {
+            let names = Vec::from_iter(view.job.policy().checks.iter().map(String::as_str));
+            Some((None, format!("health checks passed: {}", names.join(", "))))
+        }
         Transition::Machine { node, event } => some(node, event.text()),
         Transition::StageReassigned { node, other } => {
             some(node, format!("trying the stage on {} instead", view.key(*other)))

@@ -131,6 +131,11 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
             let nodes: Vec<&str> = nodes.iter().map(|id| view.key(*id).0.as_str()).collect();
             all("stage-begun", json!({ "nodes": nodes }))
         }
+        Transition::Checked { problem: None, .. } => all("checked", json!({ "result": "passed" })),
+        Transition::Checked { problem: Some(problem), .. } => all(
+            "checked",
+            json!({ "result": problem.state, "check": problem.name, "detail": problem.detail }),
+        ),
         Transition::StageEnded => {
             all("stage-ended", json!({ "soaks_until": view.job.soaks_until().map(timestamp) }))
         }

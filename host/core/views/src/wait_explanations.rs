@@ -55,6 +55,10 @@ pub fn reason_json(job: &JobDefinition, topology: &Topology, reason: &HoldReason
             value["cure"] = json!(dispute.hint());
         }
         HoldReason::NoLease(MissingLease::Held(holder)) => value["holder"] = holder_json(holder),
+        HoldReason::Check(problem) => {
+            value["check"] = json!(problem.name);
+            value["state"] = json!(problem.state);
+        }
         HoldReason::DataCenterFirst(dc) => value["data_center"] = json!(dc.as_str()),
         HoldReason::Window(opens) => {
             value["opens"] = json!(opens.as_ref().map(|it| timestamp(it.at)))

@@ -15,8 +15,8 @@ use quorate_actions::{check_lease_dir, check_remote_dir};
 use quorate_catalog::clusters::{ClusterFile, ClusterScope, ClusterStore, KnownRing};
 use quorate_contract::Manifest;
 use quorate_spec::{
-    ClusterSpec, LoginSettings, PROTECT_SETTING, PROVIDER_SETTING, SettingValue, Spec, Targets,
-    check_cluster_name, find_setting, merge_provider_settings, remove_provider_setting,
+    ClusterSpec, KEYED_SETTINGS, LoginSettings, PROTECT_SETTING, SettingValue, Spec, Targets,
+    UNSET_HINT, check_cluster_name, find_setting, merge_entries, remove_entry,
 };
 use quorate_store::Home;
 use std::{collections::BTreeSet, path::PathBuf};
@@ -243,17 +243,18 @@ fn file_path(store: &ClusterStore, name: &str) -> Option<PathBuf> {
 
 fn edit(file: &mut ClusterFile, change: &ClusterChange) -> Result<(), EngineError> {
     for key in &change.unset {
-        let mut entries = file.texts(PROVIDER_SETTING);
-        if let Some((PROVIDER_SETTING, entry)) = key.split_once('.')
-            && remove_provider_setting(&mut entries, entry)
+        if let Some((list, entry)) = key.split_once('.')
+            && KEYED_SETTINGS.contains(&list)
+            && let mut entries = file.texts(list)
+            && remove_entry(&mut entries, entry)
         {
-            file.set(&[PROVIDER_SETTING], &SettingValue::List(entries));
+            file.set(&[list], &SettingValue::List(entries));
             continue;
         }
         let parts = if key.starts_with("labels.") { 2 } else { 3 };
         if !file.unset(&key.splitn(parts, '.').collect::<Vec<_>>()) {
             return Err(EngineError::usage(format!("--unset: the cluster has no key '{key}'"))
-                .hint("write KEY, labels.KEY, provider-setting.KEY or arguments.COMMAND.NAME"));
+                .hint(UNSET_HINT));
         }
     }
     let ClusterSpec { settings, arguments, labels } = &change.values;
@@ -266,8 +267,8 @@ fn edit(file: &mut ClusterFile, change: &ClusterChange) -> Result<(), EngineErro
         match setting.key {
             // Dropping a blackout must be asked for, with `--unset`.
             "not-between" => file.append(setting.key, value.texts()),
-            PROVIDER_SETTING => {
-                let entries = merge_provider_settings(file.texts(setting.key), value.texts());
+            key if KEYED_SETTINGS.contains(&key) => {
+                let entries = merge_entries(file.texts(setting.key), value.texts());
                 file.set(&[setting.key], &SettingValue::List(entries));
             }
             _ => file.set(&[setting.key], value),

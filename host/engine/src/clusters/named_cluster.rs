@@ -192,6 +192,15 @@ impl NamedCluster {
         manifest: &Manifest,
     ) -> Result<(), EngineError> {
         self.apply(spec, |setting| !WINDOW_SETTINGS.contains(&setting.key))?;
+        self.apply_arguments(spec, manifest)
+    }
+
+    /// Fills in the arguments that are saved for this command.
+    pub(crate) fn apply_arguments(
+        &self,
+        spec: &mut Spec,
+        manifest: &Manifest,
+    ) -> Result<(), EngineError> {
         apply_arguments(&self.saved, spec, manifest)
             .map_err(|(keys, why)| EngineError::usage(why).at(self.location(&keys)))
     }

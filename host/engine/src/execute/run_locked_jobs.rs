@@ -4,6 +4,7 @@ use super::backup_history::SessionHistory;
 use crate::{
     EngineError, JobDisplay, JobOwner, Session,
     clusters::lifecycle::after_run,
+    health_checks::evaluation::CheckRunner,
     preflight::{lease_check::LeaseSettings, open_file_limit::prepare_job_connections},
     prepare::host_variables::NodeVariables,
 };
@@ -51,6 +52,7 @@ pub(crate) struct JobExecutor<'a> {
     pub(crate) lease_settings: LeaseSettings,
     pub(crate) provider: Option<Arc<dyn Provider>>,
     pub(crate) statements: Option<Arc<dyn CqlStatements>>,
+    pub(crate) checks: CheckRunner,
     pub(crate) secrets: SecretValues,
     pub(crate) uploads: Uploads,
 }
@@ -196,6 +198,8 @@ impl JobExecutor<'_> {
             strategy,
             clock: self.session.clock.clone(),
             cluster: self.cluster.clone(),
+            health_checks: self.checks.for_job(&view.definition, &variables),
+            check_contexts: Default::default(),
             variables,
             backup_history: Some(Arc::new(SessionHistory(self.session.clone()))),
             statements: self.statements.clone(),

@@ -1,4 +1,5 @@
-//! Runs the job of a dry run: without a journal, output files, lease, provider or notifier.
+//! Runs the job of a dry run or a health check: without a journal, output files, lease, provider or
+//! notifier.
 //!
 //! Its records only pass through memory, so no list of jobs and no cluster's history can show it.
 use super::{backup_history::SessionHistory, job_cql::open_statements};
@@ -10,17 +11,26 @@ use crate::{
         host_variables::NodeVariables, launch_request::LaunchRequest, secret_arguments::JobSecrets,
     },
 };
+use quorate_contract::HealthCheckContext;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record};
 use quorate_ports::{
-    BoxFuture, Clock, Instruction, InstructionSource, IssuedInstruction, JobId, JournalWriter,
-    NodeKey, NodeOutput, NumberedAppend, Outputs, OutputsError, StoreError, Transport,
+    BoxFuture, Clock, Cluster, CommandHost, CqlStatements, Instruction, InstructionSource,
+    IssuedInstruction, JobId, JournalWriter, NodeKey, NodeOutput, NumberedAppend, Outputs,
+    OutputsError, StoreError, Transport,
 };
 use quorate_ring::NodeId;
-use quorate_runner::{DiscardedOutput, RecoveryPlan, RunnerDeps, RunnerEvent, StopRequest, drive};
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use quorate_runner::{
+    DiscardedOutput, RecoveryPlan, RunnerDeps, RunnerEvent, SecretValues, StopRequest, Uploads,
+    drive,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::{
     sync::{mpsc, watch},
-    task::JoinSet,
+    task::{JoinHandle, JoinSet},
     time::{sleep, timeout},
 };
 
@@ -71,8 +81,74 @@ impl InstructionSource for NoStorage {
     }
 }
 
-/// Runs a job, and removes its files from the nodes. Returns its first view and all later records.
-/// If the future is dropped, the job is cancelled and cleaned up in the background.
+/// The ports and inputs of a job that leaves no record.
+pub(crate) struct UnrecordedJob {
+    pub(crate) transport: Arc<dyn Transport>,
+    pub(crate) cluster: Arc<dyn Cluster>,
+    pub(crate) command: Arc<dyn CommandHost>,
+    pub(crate) statements: Option<Arc<dyn CqlStatements>>,
+    pub(crate) secrets: SecretValues,
+    pub(crate) uploads: Uploads,
+    pub(crate) variables: NodeVariables,
+    pub(crate) check_contexts: BTreeMap<NodeId, HealthCheckContext>,
+}
+
+fn first_view(session: &Session, job: JobDefinition) -> Result<JobView, EngineError> {
+    let first = JournalEntry { at: session.clock.now(), record: Record::Created(Box::new(job)) };
+    Ok(JobView::fold(&[first])?)
+}
+
+impl UnrecordedJob {
+    /// Runs the job beside another one, without a word to the operator. Otherwise like [`run`].
+    pub(crate) async fn run_quietly(
+        self,
+        session: &Session,
+        job: JobDefinition,
+    ) -> Result<(JobView, Vec<JournalEntry>), EngineError> {
+        let view = first_view(session, job)?;
+        let (task, _interest) = self.spawn(session, view.clone());
+        let records = timeout(TIME_LIMIT, task).await;
+        let records =
+            records.map_err(|_| EngineError::not_started("it did not end in 10 minutes"))?;
+        Ok((view, records.map_err(EngineError::not_started)?))
+    }
+
+    /// Starts the job. It is cancelled when the returned receiver is dropped.
+    fn spawn(
+        self,
+        session: &Session,
+        view: JobView,
+    ) -> (JoinHandle<Vec<JournalEntry>>, watch::Receiver<()>) {
+        let Session { caller, clock, .. } = session;
+        let (wanted, interest) = watch::channel(());
+        let storage =
+            Arc::new(NoStorage { wanted, clock: clock.clone(), operator: caller.operator() });
+        let deps = RunnerDeps {
+            transport: self.transport,
+            store: storage.clone(),
+            control: storage.clone(),
+            operator: caller.operator(),
+            outputs: storage.clone(),
+            command: self.command,
+            strategy: None,
+            provider: None,
+            clock: clock.clone(),
+            cluster: self.cluster,
+            statements: self.statements,
+            backup_history: Some(Arc::new(SessionHistory(session.clone()))),
+            health_checks: None,
+            check_contexts: self.check_contexts,
+            variables: self.variables,
+            secrets: self.secrets,
+            uploads: self.uploads,
+            lease_config: None,
+        };
+        (tokio::spawn(drive_and_clean_up(deps, view, storage)), interest)
+    }
+}
+
+/// Runs a dry run's job, and removes its files from the nodes. Returns its first view and all later
+/// records. If the future is dropped, the job is cancelled and cleaned up in the background.
 ///
 /// # Errors
 /// The job could not begin, was interrupted, or took too long.
@@ -83,32 +159,21 @@ pub(crate) async fn run(
     job: JobDefinition,
     variables: NodeVariables,
 ) -> Result<(JobView, Vec<JournalEntry>), EngineError> {
-    let Session { caller, clock, .. } = session;
+    let caller = &session.caller;
     let secrets = JobSecrets::read(caller, request.command.manifest(), &request.spec)?;
-    let first = JournalEntry { at: clock.now(), record: Record::Created(Box::new(job)) };
-    let view = JobView::fold(&[first])?;
+    let view = first_view(session, job)?;
     prepare_job_connections(caller, &*access.logins, std::iter::once(&view)).await?;
-    let (wanted, interest) = watch::channel(());
-    let storage = Arc::new(NoStorage { wanted, clock: clock.clone(), operator: caller.operator() });
-    let deps = RunnerDeps {
+    let unrecorded = UnrecordedJob {
         transport: access.transport.clone(),
-        store: storage.clone(),
-        control: storage.clone(),
-        operator: caller.operator(),
-        outputs: storage.clone(),
-        command: request.command.clone(),
-        strategy: None,
-        provider: None,
-        clock: clock.clone(),
         cluster: access.cluster.clone(),
+        command: request.command.clone(),
         statements: open_statements(access, &*request.command, &secrets),
-        backup_history: Some(Arc::new(SessionHistory(session.clone()))),
-        variables,
         secrets: secrets.values(),
         uploads: request.uploads.clone(),
-        lease_config: None,
+        variables,
+        check_contexts: BTreeMap::new(),
     };
-    let mut task = tokio::spawn(drive_and_clean_up(deps, view.clone(), storage));
+    let (mut task, interest) = unrecorded.spawn(session, view.clone());
     let why = tokio::select! {
         records = &mut task => return Ok((view, records.map_err(EngineError::not_started)?)),
         () = caller.wait_for_stop() => "the checks were interrupted",

@@ -3,22 +3,47 @@ use crate::{
     EngineError, Session,
     access::open_adapters::ClusterAccess,
     execute::{job_cql, notifier_setup, unrecorded_job},
+    health_checks::evaluation::CheckRunner,
     launch::{consent, run_preflight},
     prepare::{
         build_jobs::PreparedJob,
-        check_policy::{CheckPolicy, plan_checks},
+        check_policy::{leading_checks, plan_context_of, unguarded_policy},
         launch_request::LaunchRequest,
     },
 };
-use quorate_contract::{ArgumentRole, BackupReport};
+use quorate_contract::{ArgumentRole, BackupReport, PlanContext};
 use quorate_journal::{JobDefinition, JobView, JournalEntry, NodeHost, Record};
-use quorate_ports::{LogLevel, NodeKey, Outcome};
+use quorate_ports::{CheckReport, CheckRequest, LogLevel, NodeKey, Outcome};
 use quorate_ring::NodeId;
-use quorate_schedule::{Impact, NodePhase, WavePlan};
+use quorate_schedule::{CheckVerdict, Impact, Job, NodePhase, Policy, WavePlan};
 use quorate_views::{
     CheckRemark, CheckedStage, DryRunReport, OutageRefusal, TransferSizes, counted,
 };
 use std::collections::BTreeMap;
+
+/// The policy of a dry run's job.
+struct CheckPolicy {
+    policy: Policy,
+    /// The number of leading stages that run.
+    stage_count: usize,
+}
+
+/// Asks the command for the checks of `job`. Returns `None` if it has none.
+async fn plan_checks(
+    request: &LaunchRequest,
+    job: &JobDefinition,
+) -> Result<Option<CheckPolicy>, EngineError> {
+    let manifest = request.command.manifest();
+    if manifest.dry_run_stages.is_empty() {
+        return Ok(None);
+    }
+    let context = PlanContext { dry_run: true, ..plan_context_of(job) };
+    let checks = leading_checks(manifest, request.plan_command(context).await?)
+        .map_err(|what| EngineError::not_started(what).at(&manifest.name))?;
+    let stage_count = checks.len();
+    let policy = (stage_count > 0).then(|| unguarded_policy(checks, job)).transpose()?;
+    Ok(policy.map(|policy| CheckPolicy { policy, stage_count }))
+}
 
 /// Checks one prepared job. A check that cannot run counts as a problem.
 pub(super) async fn check_job(
@@ -46,6 +71,9 @@ pub(super) async fn check_job(
     {
         report.problems.push(CheckRemark::of_job(error));
     }
+    if report.is_fine() {
+        try_health_checks(session, request, access, prepared, &mut report).await;
+    }
     let job = &prepared.created;
     if report.is_fine() && job.command.roles().argument(ArgumentRole::Keyspaces).is_some() {
         match report.loads.insert(read_loads(access, prepared).await) {
@@ -66,6 +94,44 @@ pub(super) async fn check_job(
         names => format!("these stages did not run, and can still fail: {names}"),
     });
     report
+}
+
+/// Evaluates the operator's own health checks once. A failure only holds a job, so it is a warning.
+async fn try_health_checks(
+    session: &Session,
+    request: &LaunchRequest,
+    access: &ClusterAccess,
+    PreparedJob { created, variables, .. }: &PreparedJob,
+    report: &mut DryRunReport,
+) {
+    let runner = CheckRunner::new(session, request.checks.clone(), access);
+    let Some(checks) = runner.for_job(created, variables) else { return };
+    let Ok(job) = Job::new(created.topology.clone(), &created.targets, created.policy.clone())
+    else {
+        return;
+    };
+    let subject = CheckRequest {
+        topology: job.topology().clone(),
+        hosts: created.hosts.clone(),
+        nodes: job.nodes_to_check(),
+        since_change_ms: None,
+        baselines: None,
+    };
+    for name in &created.policy.checks {
+        session.caller.report(&format!("running the health check {name}"));
+        let CheckReport { verdict, warnings } = checks.evaluate(name, &subject).await;
+        let warnings = warnings.iter().map(|text| format!("health check {name}: {text}"));
+        report.warnings.extend(warnings.map(CheckRemark::of_job));
+        match verdict {
+            CheckVerdict::Passed(_) => {
+                report.notes.push(CheckRemark::of_job(format!("the health check {name} passes")));
+            }
+            CheckVerdict::TooEarly(why) | CheckVerdict::Failed(why) => {
+                let text = format!("the job would wait: the health check {name} fails: {why}");
+                report.warnings.push(CheckRemark::of_job(text));
+            }
+        }
+    }
 }
 
 /// Says whether the plan has blocked nodes. Stages count up to the first with an impact, which may
@@ -178,7 +244,8 @@ async fn run_stages(
         let why = view.job.stopping().map(|cause| format!(": {cause}")).unwrap_or_default();
         return Err(EngineError::not_started(format!("the checks did not finish{why}")));
     }
-    view.results.findings().for_each(|text| CheckRemark::merge(&mut report.warnings, text, None));
+    report.findings = view.results.findings().map(str::to_owned).collect();
+    report.findings.iter().for_each(|text| CheckRemark::merge(&mut report.warnings, text, None));
     Ok(())
 }
 

@@ -95,6 +95,7 @@ impl DryRun {
             nodes: nodes.clone(),
             targets: self.cluster.targets().map(|(_, node)| node.facts.key.clone()).collect(),
             new_hosts: Vec::new(),
+            replication: Default::default(),
             dry_run: false,
         };
         let plan = command
@@ -172,6 +173,7 @@ impl DryRun {
             target_count: 1,
             created_ms: 0,
             targets: None,
+            health_check: None,
             new_hosts: Vec::new(),
         };
         RunInput { seed: 1, counts_as_out: false, now_ms: START_MS, node: node.clone(), context }

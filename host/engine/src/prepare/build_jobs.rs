@@ -30,7 +30,9 @@ use crate::{
     },
 };
 use quorate_contract::{ArgumentKind, ClusterChange, Manifest, PlanContext, Stage};
-use quorate_journal::{FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec};
+use quorate_journal::{
+    FORMAT, JobCommand, JobDefinition, NodeHost, StoredSpec, coverage::replication_maps,
+};
 use quorate_ports::{JobId, PreemptedHolder, StrategyHost};
 use quorate_ring::{NodeId, Topology};
 use quorate_runner::{new_host_keys, node_facts};
@@ -296,6 +298,8 @@ async fn prepare_job(
     };
     created.policy.leaves_down =
         request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
+    created.policy.checks = request.checks.names();
+    warnings.extend(request.checks.check_usable(&created)?);
     check_own_nodes(&request.spec, &created)?;
     warnings.extend(marked.check(&created, now)?);
     marked.note_long_maintenance(&mut created, now);
@@ -371,6 +375,7 @@ impl ResolvedHosts {
             nodes: node_facts(topology, &self.hosts),
             new_hosts: new_host_keys(topology, &self.hosts),
             targets: self.targets.iter().map(|id| self.hosts[id.index()].key.0.clone()).collect(),
+            replication: replication_maps(topology),
             ..PlanContext::default()
         }
     }

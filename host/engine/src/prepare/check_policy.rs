@@ -1,23 +1,14 @@
-//! Derives the policy of a dry run, in which only the manifest's `dry-run-stages` can get a node.
-use super::{
-    launch_request::LaunchRequest, policy::resolve_stage_names, stage_validation::validate_plan,
-};
+//! Derives the policy of a dry run or a health check, whose stages must declare no effect.
+use super::{policy::resolve_stage_names, stage_validation::validate_plan};
 use crate::EngineError;
 use quorate_contract::{AfterFailure, Impact, Manifest, PlanContext, PlanDocument, Stage};
-use quorate_journal::JobDefinition;
+use quorate_journal::{JobDefinition, coverage::replication_maps};
 use quorate_runner::{new_host_keys, node_facts};
 use quorate_schedule::{self as schedule, FailureBudget, Policy, StagePolicy, Strategy};
 use std::collections::BTreeSet;
 
 /// The time limit of one node's check.
 const NODE_TIMEOUT_MS: u64 = 300_000;
-
-/// The policy of a dry run's job.
-pub(crate) struct CheckPolicy {
-    pub(crate) policy: Policy,
-    /// The number of leading stages that run.
-    pub(crate) stage_count: usize,
-}
 
 /// Returns the context in which a job was planned.
 pub(crate) fn plan_context_of(job: &JobDefinition) -> PlanContext {
@@ -27,29 +18,32 @@ pub(crate) fn plan_context_of(job: &JobDefinition) -> PlanContext {
         nodes: node_facts(&job.topology, &job.hosts),
         targets: job.targets.iter().map(|id| job.hosts[id.index()].key.0.clone()).collect(),
         new_hosts: new_host_keys(&job.topology, &job.hosts),
+        replication: replication_maps(&job.topology),
         dry_run: false,
     }
 }
 
-/// Asks the command for the checks of `job`. Returns `None` if it has none.
-pub(crate) async fn plan_checks(
-    request: &LaunchRequest,
-    job: &JobDefinition,
-) -> Result<Option<CheckPolicy>, EngineError> {
-    let manifest = request.command.manifest();
-    if manifest.dry_run_stages.is_empty() {
-        return Ok(None);
-    }
-    let context = PlanContext { dry_run: true, ..plan_context_of(job) };
-    let checks = leading_checks(manifest, request.plan_command(context).await?)
-        .map_err(|what| EngineError::not_started(what).at(&manifest.name))?;
-    (!checks.is_empty()).then(|| build(checks, job)).transpose()
-}
-
 /// Returns the declared stages at the start of a plan. A later one may rely on a change before it.
-fn leading_checks(manifest: &Manifest, plan: PlanDocument) -> Result<Vec<Stage>, String> {
+pub(crate) fn leading_checks(
+    manifest: &Manifest,
+    plan: PlanDocument,
+) -> Result<Vec<Stage>, String> {
     let is_declared = |stage: &Stage| manifest.dry_run_stages.contains(&stage.name);
     let stages = Vec::from_iter(plan.stages.into_iter().take_while(is_declared));
+    if stages.is_empty() {
+        return Ok(stages);
+    }
+    harmless_stages(manifest, stages)
+}
+
+/// Validates the stages of a dry run or a health check, which must declare no effect.
+pub(crate) fn harmless_stages(
+    manifest: &Manifest,
+    stages: Vec<Stage>,
+) -> Result<Vec<Stage>, String> {
+    if stages.is_empty() && manifest.impact != Impact::None {
+        return Err("it may only read, but declares an impact".into());
+    }
     let has_effect = |stage: &&Stage| {
         stage.impact.unwrap_or(manifest.impact) != Impact::None
             || stage.claims
@@ -58,16 +52,17 @@ fn leading_checks(manifest: &Manifest, plan: PlanDocument) -> Result<Vec<Stage>,
             || stage.no_way_back.is_some()
     };
     if let Some(Stage { name, .. }) = stages.iter().find(has_effect) {
-        return Err(format!("its stage {name} is in dry-run-stages, but declares an effect"));
-    }
-    if stages.is_empty() {
-        return Ok(stages);
+        return Err(format!("its stage {name} runs as a check, but declares an effect"));
     }
     let harmless = Manifest { impact: Impact::None, cluster_change: None, ..manifest.clone() };
     validate_plan(&harmless, PlanDocument { stages })
 }
 
-fn build(checks: Vec<Stage>, job: &JobDefinition) -> Result<CheckPolicy, EngineError> {
+/// Returns the policy under which `checks` run on the targets of `job`: at once, without a lock.
+pub(crate) fn unguarded_policy(
+    checks: Vec<Stage>,
+    job: &JobDefinition,
+) -> Result<Policy, EngineError> {
     let unguarded = |stage: Stage| StagePolicy {
         strategy: (stage.strategy.as_deref().and_then(Strategy::from_native_name))
             .unwrap_or(Strategy::All),
@@ -80,7 +75,7 @@ fn build(checks: Vec<Stage>, job: &JobDefinition) -> Result<CheckPolicy, EngineE
         dc_parallel: true,
         stable_ms: 0,
     };
-    let (real, stage_count) = (&job.policy, checks.len());
+    let real = &job.policy;
     let mut policy = Policy {
         stages: checks.into_iter().map(unguarded).collect(),
         guarantee: real.guarantee.clone(),
@@ -101,7 +96,7 @@ fn build(checks: Vec<Stage>, job: &JobDefinition) -> Result<CheckPolicy, EngineE
             ..unguarded(Stage { no_way_back, ..Stage::new(&stage.planned.name, "") })
         });
     }
-    Ok(CheckPolicy { policy, stage_count })
+    Ok(policy)
 }
 
 #[cfg(test)]
@@ -146,7 +141,7 @@ mod tests {
         let real = Policy { yes_through: Some("load".into()), ..Policy::default() };
         let job = created_record(ClusterFixture::new("dc1 r1 3").topology(), real);
         let stage = Stage { pause: Some("look".into()), soak_ms: 9, ..Stage::new("check", "") };
-        let policy = build(vec![stage], &job).unwrap().policy;
+        let policy = unguarded_policy(vec![stage], &job).unwrap();
         assert!(job.policy.needs_lease() && !policy.needs_lease() && !policy.observes());
         assert_eq!(policy.stages[0].planned, Stage::new("check", ""));
         assert_eq!(policy.yes_through, None);

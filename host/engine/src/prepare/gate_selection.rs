@@ -48,14 +48,19 @@ pub(crate) fn select_gates(
     let declared = declared.collect::<Result<BTreeSet<Gate>, _>>();
     let unknown = |error| EngineError::not_started(format!("`{}`: {error}", manifest.name));
     let mut gates = GateSelection { added: declared.map_err(unknown)?, removed: BTreeSet::new() };
-    let is_requested = |name: &str| spec.gates.iter().any(|gate| gate.name() == name);
+    let is_requested = |name: &str| {
+        spec.gates.iter().any(|gate| gate.name() == name)
+            || spec.checks.explicit_names().any(|own| own == name)
+    };
     for name in &spec.disabled_gates {
         let refused = |why: &str| EngineError::usage(format!("--no-gate {name}: {why}"));
         let all = || Gate::ALWAYS.iter().chain(&gates.added);
         match all().find(|gate| gate.name() == name) {
             _ if is_requested(name) => return Err(refused("it is also given with --gate")),
+            None if spec.checks.find(name).is_some() => {}
             None => {
-                let names: Vec<_> = all().map(|gate| gate.name()).collect();
+                let saved = spec.checks.saved.iter().map(|check| check.name.as_str());
+                let names: Vec<_> = all().map(|gate| gate.name() as &str).chain(saved).collect();
                 return Err(refused(&format!("the job's health checks are {}", names.join(", "))));
             }
             Some(Gate::Up) => {

@@ -7,6 +7,7 @@ use crate::{
         passwords::PasswordNeed,
     },
     clusters::{lifecycle, named_cluster::NamedCluster},
+    health_checks::selection::JobChecks,
     hosts::new_host_list::{NewHost, parse_new_hosts},
     hosts::{ansible_inventory::connection_variables::LoginFlags, host_map::HostMap},
     machines::prepare_provider,
@@ -57,6 +58,8 @@ pub(crate) struct LaunchRequest {
     pub(crate) consequence: Consequence,
     /// The command's stages, as far as the arguments decide them.
     pub(crate) stages: Vec<Stage>,
+    /// The operator's own health checks that apply.
+    pub(crate) checks: JobChecks,
     /// The job is only checked, so another job's lease does not refuse it.
     pub(crate) is_dry_run: bool,
 }
@@ -95,6 +98,7 @@ impl LaunchRequest {
             affects_clients: false,
             consequence: Consequence::Reads,
             stages: Vec::new(),
+            checks: JobChecks::default(),
             is_dry_run: false,
             roles: CommandRoles::of(command.manifest()),
             command,
@@ -118,6 +122,11 @@ impl LaunchRequest {
         request.needs_lease = draft.needs_lease();
         request.affects_clients = draft.affects_clients();
         request.consequence = request.declared_consequence(session, &draft);
+        let (cluster, job) =
+            (request.cluster.as_ref(), (&request.spec, request.command.manifest()));
+        request.checks =
+            Box::pin(JobChecks::for_request(session, cluster, job, request.affects_clients))
+                .await?;
         // A saved maintenance window does not delay a question such as `status`.
         if let Some(cluster) = request.cluster.as_ref().filter(|_| draft.affects_clients()) {
             cluster.apply_windows(&mut request.spec)?;
@@ -235,7 +244,7 @@ impl LaunchRequest {
     }
 
     /// Calls the command's `plan` with the request's arguments.
-    pub(super) async fn plan_command(
+    pub(crate) async fn plan_command(
         &self,
         context: PlanContext,
     ) -> Result<PlanDocument, EngineError> {

@@ -19,6 +19,7 @@ use crate::{
         job_cql, notifier_setup,
         run_locked_jobs::{JobExecutor, LockedJob},
     },
+    health_checks::{evaluation::CheckRunner, selection::JobChecks},
     machines::open_provider,
     plugins::check_job_plugins,
     preflight::lease_check::LeaseSettings,
@@ -202,6 +203,7 @@ impl Session {
         } = ready;
         recovery_summary(&view, &recovery).iter().for_each(|line| self.caller.report(line));
         self.journal_pending(&*writer, &view, &pending).await?;
+        let checks = CheckRunner::new(self, ready.checks, &access);
         let ClusterAccess { logins, transport, cluster, nodetool, .. } = access;
         let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
         let run = JobExecutor {
@@ -214,6 +216,7 @@ impl Session {
             recovery,
             lease_settings,
             statements: ready.statements,
+            checks,
             secrets: ready.secrets.values(),
             provider: ready.provider,
             uploads,
@@ -438,6 +441,12 @@ impl Session {
             None => JobSecrets::default(),
         };
         let statements = job_cql::open_statements(&access, &*command, &secrets);
+        let checks = match (stored_spec(&current)?, &view.job.policy().checks) {
+            (Some(spec), names) if !names.is_empty() => {
+                Box::pin(JobChecks::for_continue(self, spec, names)).await
+            }
+            _ => JobChecks::default(),
+        };
         // A named cluster gives the file again, unless the process before has passed its text on.
         let saved =
             stored_spec(&current)?.filter(|spec| spec.cluster.is_some() && !request.same_run);
@@ -497,6 +506,7 @@ impl Session {
             uploads,
             access,
             statements,
+            checks,
             secrets,
             terms,
             preempted,
@@ -559,6 +569,7 @@ struct RecoveredJob {
     uploads: quorate_runner::Uploads,
     access: ClusterAccess,
     statements: Option<Arc<dyn CqlStatements>>,
+    checks: JobChecks,
     secrets: JobSecrets,
     terms: LeaseSettings,
     /// The lease holders that this job preempts.

@@ -1,9 +1,10 @@
 //! The ports and inputs that the engine gives to a running job.
 use super::lease_renewal::LeaseConfig;
 use crate::action_io::{secret_values::SecretValues, upload_content::Uploads};
+use quorate_contract::HealthCheckContext;
 use quorate_ports::{
-    BackupHistory, Clock, Cluster, CommandHost, CqlStatements, InstructionSource, JournalWriter,
-    Outputs, Provider, StrategyHost, Transport,
+    BackupHistory, Clock, Cluster, CommandHost, CqlStatements, HealthChecks, InstructionSource,
+    JournalWriter, Outputs, Provider, StrategyHost, Transport,
 };
 use quorate_ring::NodeId;
 use std::{collections::BTreeMap, sync::Arc};
@@ -35,6 +36,10 @@ pub struct RunnerDeps {
     pub statements: Option<Arc<dyn CqlStatements>>,
     /// Answers the questions of `backups`; with `None`, they fail.
     pub backup_history: Option<Arc<dyn BackupHistory>>,
+    /// Evaluates the operator's own health checks; with `None`, they fail.
+    pub health_checks: Option<Arc<dyn HealthChecks>>,
+    /// The context of each node, if this job is itself a health check of another.
+    pub check_contexts: BTreeMap<NodeId, HealthCheckContext>,
     /// Variables of single nodes: in the environment of every action there. They may hold secrets,
     /// and aren't journalled.
     pub variables: BTreeMap<NodeId, Vec<(String, String)>>,

@@ -147,6 +147,7 @@ impl Driver {
                 target_count,
                 created_ms: self.created_at,
                 targets: runs_once.then(|| calls.job_values().targets()),
+                health_check: self.deps.check_contexts.get(&node).cloned(),
             },
         };
         let (command, messages) = (self.deps.command.clone(), self.messages.clone());

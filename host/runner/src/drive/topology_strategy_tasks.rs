@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 impl Driver {
     /// Runs `work` concurrently and sends its event to the loop. The work is dropped when the loop
     /// ends, because watchers of the job wait until all senders of events are gone.
-    fn spawn_background(&self, work: impl Future<Output = JobEvent> + Send + 'static) {
+    pub(super) fn spawn_background(&self, work: impl Future<Output = JobEvent> + Send + 'static) {
         let messages = self.messages.clone();
         tokio::spawn(async move {
             tokio::select! {

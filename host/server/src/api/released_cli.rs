@@ -7,7 +7,8 @@ use quorate_engine::EngineError;
 use quorate_journal::{Blob, JobView, JournalEntry, LogLevel, Record, RecordValue};
 use quorate_rest::TaskError;
 use quorate_schedule::{
-    ChangeViolation, GateFailure, HoldReason, NodePhase, OutCause, Outcome, Suspicion, Transition,
+    ChangeViolation, GateFailure, HoldReason, Instruction, JobSetting, NodePhase, OutCause,
+    Outcome, StopCause, Suspicion, Transition,
 };
 use quorate_views::{PluginReport, quoted_findings};
 use serde_json::{Value, json};
@@ -104,6 +105,9 @@ fn translate_record(record: Record) -> Result<Record, serde_json::Error> {
         Record::Returned { node, result } => {
             message(node, &PluginReport::new(result.report.iter().map(|it| (0, node, it))).text())
         }
+        Record::Step(Transition::Checked { problem, .. }) => {
+            problem.map_or_else(nothing, |problem| Record::Warning { text: problem.text() })
+        }
         Record::Answered { .. } | Record::BackupReported { .. } | Record::Streams { .. } => {
             nothing()
         }
@@ -162,6 +166,15 @@ fn translate_step(view: &JobView, step: &mut Transition, at: u64) {
     if let Transition::Held { reason, .. } = step {
         translate_hold(view, reason);
     }
+    if let Transition::Stopping { cause: cause @ StopCause::CheckFailed(_) } = step {
+        *cause = StopCause::ChangeRefused(cause.to_string());
+    }
+    if let Transition::Instructed { issued, .. } = step
+        && let Instruction::Set(setting) = &mut issued.instruction
+        && let JobSetting::NoGate(name) = setting
+    {
+        *setting = JobSetting::Tunable { name: "--no-gate".into(), value: json!(name) };
+    }
 }
 
 fn translate_hold(view: &JobView, reason: &mut HoldReason) {
@@ -170,6 +183,9 @@ fn translate_hold(view: &JobView, reason: &mut HoldReason) {
     }
     if let HoldReason::RingChange(violation @ ChangeViolation::CannotBootstrap(..)) = reason {
         *reason = HoldReason::Alarm(violation.text(view.job.topology()));
+    }
+    if let HoldReason::Check(problem) = reason {
+        *reason = HoldReason::Alarm(problem.text());
     }
     if let HoldReason::Suspected(suspicion) = reason {
         translate_suspicion(suspicion);

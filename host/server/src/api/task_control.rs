@@ -39,7 +39,8 @@ fn parse_settings(flags: &rest::JobSettings) -> Result<Vec<JobSetting>, Refusal>
         failures.map_err(|why| Refusal::invalid("max_failures", why))?.map(JobSetting::MaxFailures),
         time("node_done_pause", &flags.node_done_pause)?.map(JobSetting::NodeDonePause),
     ];
-    Ok(all.into_iter().flatten().collect())
+    let dropped = flags.no_gate.iter().cloned().map(JobSetting::NoGate);
+    Ok(all.into_iter().flatten().chain(dropped).collect())
 }
 
 /// Returns a task during a commit, when no other change can come between the read and the write.

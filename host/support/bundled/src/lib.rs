@@ -84,9 +84,10 @@ mod tests {
     fn what_is_bundled_are_components() {
         assert_eq!(
             names(commands()).join(" "),
-            "add-dc assassinate backup backups configure create delete flatten grow \
-             list-snapshots move-dc node-start node-stop reboot remove-dc remove-node repair \
-             replace restart restore restore-cluster restore-node run scrub seeds shrink upgrade"
+            "add-dc advise assassinate backup backups configure create delete drift flatten grow \
+             list-snapshots metric move-dc no-slowdown node-start node-stop reboot remove-dc \
+             remove-node repair replace replication restart restore restore-cluster restore-node \
+             run scrub seeds shrink tls upgrade"
         );
         assert_eq!(
             names(scripts()).join(" "),

@@ -42,7 +42,7 @@ pub fn manifest() -> Manifest {
 fn help() -> CommandHelp {
     let labels = [("into", "Data directory to keep")];
     let examples = ["-c prod --into /data/one --dry-run", "-c prod --into /data/one --canary"];
-    CommandHelp::new(HelpGroup::Nodes, 70, &examples).with_labels(&labels)
+    CommandHelp::new(HelpGroup::Sstables, 90, &examples).with_labels(&labels)
 }
 
 /// Plans the stages `check` and `flatten`.

@@ -20,7 +20,11 @@ pub fn manifest() -> Manifest {
         arguments,
         dc_parallel: true,
         report: true,
-        help: CommandHelp::new(HelpGroup::Data, 65, &["-c prod", "-c prod --table shop.orders"]),
+        help: CommandHelp::new(
+            HelpGroup::Sstables,
+            65,
+            &["-c prod", "-c prod --table shop.orders"],
+        ),
         no_canary: Some("it changes nothing".into()),
         roles: Some(vec![CommandRole::OnlyReads]),
         ..quorate_sdk::manifest("list-snapshots", env!("CARGO_PKG_VERSION"), summary, Impact::None)

@@ -20,7 +20,10 @@ fn failed(code: &str, message: &str) -> Outcome {
 #[tokio::test]
 async fn capabilities_match_imports() {
     assert_eq!(command("run").await.capabilities(), [Capability::Shell, Capability::Script]);
-    assert_eq!(command("restart").await.capabilities(), [Capability::Service]);
+    assert_eq!(
+        command("restart").await.capabilities(),
+        [Capability::PeerScript, Capability::PeerFiles, Capability::Cql, Capability::Service]
+    );
     assert_eq!(
         command("reboot").await.capabilities(),
         [Capability::Nodetool, Capability::Shell, Capability::Script, Capability::Service]

@@ -104,6 +104,7 @@ pub fn input(state: &str, arguments: serde_json::Value) -> RunInput {
             target_count: 1,
             created_ms: 0,
             targets: None,
+            health_check: None,
             new_hosts: Vec::new(),
         },
     }

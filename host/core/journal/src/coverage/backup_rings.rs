@@ -9,15 +9,22 @@ const RECORDED_MEMBERS: usize = 8;
 
 /// Returns the answer of `backups.context`.
 pub fn backup_context(topology: &Topology, has_approvals: bool) -> BackupContext {
-    let replication = topology.keyspaces.iter().filter_map(|keyspace| {
-        Some((keyspace.name.to_string(), replication_map(&keyspace.replication)?))
-    });
     BackupContext {
         ring: ring_record(topology),
         has_approvals,
-        replication: replication.collect(),
+        replication: replication_maps(topology),
         ..BackupContext::default()
     }
+}
+
+/// Returns the `replication` map of each keyspace that has replicas.
+pub fn replication_maps(topology: &Topology) -> BTreeMap<String, BTreeMap<String, String>> {
+    let keyspaces = topology.keyspaces.iter();
+    keyspaces
+        .filter_map(|keyspace| {
+            Some((keyspace.name.to_string(), replication_map(&keyspace.replication)?))
+        })
+        .collect()
 }
 
 fn replication_map(replication: &Replication) -> Option<BTreeMap<String, String>> {

@@ -1,7 +1,7 @@
 //! The instructions that a job accepts, and the limits that they change.
 use super::Job;
 use crate::{Instruction, IssuedInstruction, JobSetting, NodePhase, StopCause, Transition};
-use alloc::{format, string::String};
+use alloc::{format, string::String, vec::Vec};
 use quorate_ring::NodeId;
 
 impl Job {
@@ -31,6 +31,9 @@ impl Job {
                 return self.policy.unknown_stage_error(stage);
             }
             Instruction::Set(JobSetting::Soak(_)) => return self.next_soak_index().err(),
+            Instruction::Set(JobSetting::NoGate(ref name)) => {
+                return self.unknown_check_error(name);
+            }
             // The next change waits until a failed one is retried or skipped.
             Instruction::Skip(node) if self.policy.change.is_some() => {
                 (node, |p| !matches!(p, NodePhase::Done | NodePhase::Skipped))
@@ -74,6 +77,14 @@ impl Job {
         }
     }
 
+    fn unknown_check_error(&self, name: &str) -> Option<String> {
+        let names = Vec::from_iter(self.policy.checks.iter().map(String::as_str));
+        (!names.contains(&name)).then(|| match names.join(", ") {
+            names if names.is_empty() => "it has no health check that can be turned off".into(),
+            names => format!("only these health checks can be turned off: {names}"),
+        })
+    }
+
     /// Returns `true` if the node has left the topology but is still out, and so holds other nodes.
     pub(crate) fn is_gone_and_out(&self, node: NodeId) -> bool {
         let is_out = self.state.nodes.get(&node).is_some_and(|run| run.out);
@@ -96,6 +107,7 @@ impl Job {
                         self.policy.stages[index].planned.soak_ms = ms;
                     }
                 }
+                JobSetting::NoGate(ref name) => drop(self.policy.checks.remove(name)),
                 JobSetting::Tunable { ref name, ref value } => {
                     drop(self.tunables.insert(name.clone(), value.clone()))
                 }

@@ -82,10 +82,12 @@ impl Job {
         self.next_stage().is_some() && !self.is_held_by_failure()
     }
 
-    /// When the soak before the next stage is over, once the stage before it has ended.
+    /// When the soak before the next stage is over, once the stage before it has ended. A failed
+    /// health check begins it again.
     pub fn soaks_until(&self) -> Option<u64> {
         let soak = Some(self.next_stage()?.planned.soak_ms).filter(|ms| *ms > 0)?;
-        Some(self.state.stages.last()?.ended_at?.saturating_add(soak))
+        let ended_at = self.state.stages.last()?.ended_at?;
+        Some(ended_at.max(self.check_failed_at().unwrap_or(0)).saturating_add(soak))
     }
 
     pub(super) fn continues_after_failure(&self) -> bool {

@@ -56,6 +56,11 @@ impl Activity<'_> {
 
     pub(super) fn is_claim_suspended(&self, node: NodeId) -> bool {
         matches!(self.holds.get(&node), Some(HoldReason::Window(_) | HoldReason::Paused(_)))
+            || self.is_held_by_failed_check(node)
+    }
+
+    pub(super) fn is_held_by_failed_check(&self, node: NodeId) -> bool {
+        matches!(self.holds.get(&node), Some(HoldReason::Check(problem)) if problem.is_failure())
     }
 
     pub(super) fn may_have_dead_node(&self) -> bool {

@@ -91,6 +91,11 @@ impl Admission<'_> {
             if fresh { self.lease.hold(job, self.observed, self.readmissions, now) } else { None };
         let unsure = lease.clone().filter(|reason| reason.cleared_by() == ClearedBy::Time(None));
         let lease = lease.filter(|_| unsure.is_none());
+        let check = match purpose {
+            SelectionPurpose::Starting => self.observed.checks.problem(job, now),
+            SelectionPurpose::Explaining => job.check_problem().cloned(),
+            SelectionPurpose::Predicting => None,
+        };
         let mut started = job.state().started as usize;
         let mut holds = Vec::with_capacity(waiting.len());
         for node in waiting {
@@ -132,6 +137,10 @@ impl Admission<'_> {
                 .or_else(|| lease.clone())
                 .or_else(|| unseen.clone())
                 .or_else(guarded)
+                .or_else(|| {
+                    let problem = check.as_ref().filter(|_| job.node_obeys_checks(node));
+                    problem.cloned().map(HoldReason::Check)
+                })
                 .or_else(|| stale.clone())
                 .or_else(|| {
                     if fresh {
@@ -399,6 +408,9 @@ fn is_same_hold(recorded: &HoldReason, reason: &HoldReason) -> bool {
         (recorded, reason)
     {
         return (was, a.gauge, a.value.is_ok()) == (is, b.gauge, b.value.is_ok());
+    }
+    if let (HoldReason::Check(a), HoldReason::Check(b)) = (recorded, reason) {
+        return a.is_like(b);
     }
     recorded == reason || matches!((recorded, reason), (HoldReason::Alarm(_), HoldReason::Alarm(_)))
 }

@@ -76,6 +76,9 @@ impl Scheduler {
         if let Some(cause) = group_pause_cause(&self.job).or_else(|| broken_plan_cause(&self.job)) {
             self.stop(cause, now);
         }
+        if let Some(checked) = self.observed.checks.news(&self.job, now) {
+            self.record(checked, now);
+        }
         self.skip_down_targets(now);
         self.start_admitted(now);
         self.readmit_waiting_runs(now);
@@ -279,8 +282,10 @@ impl Scheduler {
             self.stop(StopCause::NoWindow, now);
         }
         let stops = claims_stop_cause(&self.job).cloned().map(HoldReason::Stopping);
+        let check = self.observed.checks.problem(&self.job, now);
         match stops
             .or_else(|| self.job.suspension_hold())
+            .or_else(|| check.filter(|_| self.job.stage_obeys_checks()).map(HoldReason::Check))
             .or_else(|| self.lease.hold(&self.job, &self.observed, &self.readmissions, now))
         {
             Some(reason) => {
@@ -354,6 +359,12 @@ impl Scheduler {
             }
             let Some(cause) = dead_end_cause(&self.job, &self.holds) else { return };
             self.stop(cause, now);
+        }
+        if self.job.awaits_only_checks() && self.job.stopping().is_none() {
+            let Some(problem) = self.observed.checks.give_up_final_wait(&self.job, now) else {
+                return;
+            };
+            self.stop(StopCause::CheckFailed(problem), now);
         }
         let end = current_end(&self.job);
         self.record(Transition::Finished { end: end.clone() }, now);

@@ -27,6 +27,7 @@ pub(super) fn replaces_stop_cause(job: &Job, cause: &StopCause) -> bool {
         | StopCause::NoWayBack { .. }
         | StopCause::TopologyUnreadable(_)
         | StopCause::ChangeRefused(_)
+        | StopCause::CheckFailed(_)
         | StopCause::Strategy(_)
         | StopCause::LeaseStolen(_) => 3,
         StopCause::Cancelled(_) => 4,
@@ -42,7 +43,11 @@ pub(super) fn current_end(job: &Job) -> JobEnd {
         left => left,
     };
     match (job.failed_nodes().len() as u32, left) {
-        (0, 0) if job.next_stage().is_none() && skipped_change_cause(job).is_none() => {
+        (0, 0)
+            if job.next_stage().is_none()
+                && skipped_change_cause(job).is_none()
+                && !job.awaits_checks() =>
+        {
             JobEnd::Completed
         }
         (0, left) => JobEnd::Stopped { left },

@@ -1,8 +1,14 @@
 //! The inputs and outputs of the scheduler.
 use crate::{
-    IssuedInstruction, JobEnd, LeaseState, MachineEvent, NodeGroup, Outcome, Round, Transition,
+    CheckVerdict, IssuedInstruction, JobEnd, LeaseState, MachineEvent, NodeGroup, Outcome, Round,
+    Transition,
 };
-use alloc::{boxed::Box, collections::BTreeSet, string::String, vec::Vec};
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    vec::Vec,
+};
 use quorate_ring::{NodeId, Topology};
 
 /// An input to the scheduler.
@@ -70,6 +76,8 @@ pub enum JobEvent {
     TopologyReadFailed(String),
     /// The response of the strategy's component, or its error.
     Proposed(Result<Vec<NodeGroup>, String>),
+    /// The evaluation of the job's own health checks ended. Holds the verdict of each.
+    Checked(BTreeMap<String, CheckVerdict>),
     /// The operator issued an instruction.
     Instructed(IssuedInstruction),
     /// The current state of the lease. From the first such event on, the job needs the lease to

@@ -113,6 +113,7 @@ impl Scheduler {
             JobEvent::TopologyRead(topology) => self.on_topology_read(*topology, now),
             JobEvent::TopologyReadFailed(reason) => self.observed.topology.note_failure(reason),
             JobEvent::Proposed(answer) => self.on_proposal(answer, now),
+            JobEvent::Checked(verdicts) => self.observed.checks.end(verdicts, now),
             JobEvent::Instructed(issued) => self.on_instruction(issued, now),
             JobEvent::Lease(lease_state) => self.on_lease_state(lease_state, now),
             JobEvent::Machine(node, event) => {

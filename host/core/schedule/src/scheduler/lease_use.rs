@@ -176,7 +176,9 @@ impl LeaseUse {
 
         let is_suspended = job.active_nodes().all(|node| activity.is_claim_suspended(node));
         let soaks = job.soaks_until().is_some_and(|until| now < until);
-        let yields = rests && is_suspended && (job.paused().is_some() || soaks)
+        // A stage of claims has no rounds, so it cannot see that the cause is a dead node.
+        let fails_check = job.active_nodes().any(|node| activity.is_held_by_failed_check(node));
+        let yields = rests && is_suspended && (job.paused().is_some() || soaks || fails_check)
             || is_blocked
                 && (self.is_idle
                     || activity.is_blocked_for(self.blocked_since, RELEASE_AFTER_MS, now));

@@ -1,8 +1,8 @@
 //! This process's knowledge of the cluster beyond the journal, and whether a start may rely on it.
 use super::{
-    generations::Generations, liveness_signals::LivenessSignals, neighbour_gauges::NeighbourGauges,
-    other_actions::OtherActions, readmissions::Readmissions, round_age::RoundFreshness,
-    round_history::RoundHistory, topology_updates::TopologyReads,
+    check_results::CheckResults, generations::Generations, liveness_signals::LivenessSignals,
+    neighbour_gauges::NeighbourGauges, other_actions::OtherActions, readmissions::Readmissions,
+    round_age::RoundFreshness, round_history::RoundHistory, topology_updates::TopologyReads,
 };
 use crate::{HoldReason, Job, LivenessState, Suspicion, Transition};
 use alloc::collections::BTreeMap;
@@ -17,6 +17,7 @@ pub(super) struct Observations {
     pub(super) monitor: LivenessSignals,
     pub(super) generations: Generations,
     pub(super) gauges: NeighbourGauges,
+    pub(super) checks: CheckResults,
     pub(super) other_actions: OtherActions,
 }
 

@@ -62,7 +62,9 @@ impl Job {
     /// end. Returns the transitions to journal.
     pub fn finish_offline(&mut self, now: u64) -> Vec<Transition> {
         let cancelled = self.cancelled().map(|issued| issued.by.clone());
-        let waits = (self.count_in_phase(NodePhase::Waiting) > 0 || self.has_pending_stage())
+        let waits = (self.count_in_phase(NodePhase::Waiting) > 0
+            || self.has_pending_stage()
+            || self.awaits_only_checks())
             && cancelled.is_none();
         if waits || self.active_nodes().next().is_some() {
             return Vec::new();

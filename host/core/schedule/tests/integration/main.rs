@@ -6,6 +6,7 @@ mod claims;
 mod exact;
 mod gates;
 mod guard;
+mod health_checks;
 mod idle;
 mod instructions;
 mod interrupted;

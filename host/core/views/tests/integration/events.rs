@@ -91,6 +91,7 @@ fn steps() -> Vec<Transition> {
         Transition::SkippedDown { node: NodeId(2) },
         Transition::LeftCluster { node: NodeId(2) },
         Transition::TopologyChanged(Box::default()),
+        Transition::Checked { problem: None, baselines: Default::default() },
         Transition::Instructed { issued, refused: None },
         Transition::Stopping { cause: StopCause::Failures { failed: 1, allowed: 0 } },
         Transition::Finished { end: JobEnd::Failed { failed: 1, left: 0 } },
@@ -119,6 +120,7 @@ fn steps() -> Vec<Transition> {
             | Transition::Held { .. }
             | Transition::Unconfirmed { .. }
             | Transition::Healthy { .. }
+            | Transition::Checked { .. }
             | Transition::Instructed { .. }
             | Transition::Stopping { .. }
             | Transition::Finished { .. } => {}

@@ -155,6 +155,8 @@ impl CrashScenario {
             accepts_missing: false,
         });
         let deps = RunnerDeps {
+            health_checks: None,
+            check_contexts: Default::default(),
             statements: None,
             secrets: Default::default(),
             backup_history: None,

@@ -99,6 +99,8 @@ impl RunnerEnv {
         let clock = Arc::new(FakeClock::starting_at(1_000_000));
         let operator = Arc::new(FakeOperator::default());
         let deps = RunnerDeps {
+            health_checks: None,
+            check_contexts: Default::default(),
             statements: None,
             secrets: Default::default(),
             backup_history: None,

@@ -210,6 +210,8 @@ impl Scenario {
             let process = Arc::new(Process { world, clock, crash_at, crashed: Notify::new() });
             let faults = Arc::new(ScriptedOutputFaults::default());
             let deps = RunnerDeps {
+                health_checks: None,
+                check_contexts: Default::default(),
                 statements: None,
                 secrets: Default::default(),
                 backup_history: None,
