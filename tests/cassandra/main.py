@@ -27,6 +27,7 @@ import named_cluster
 import own_plugins
 import procedures
 import repairs
+import reports
 import restore_indexes
 import roll_backs
 import safety
@@ -48,7 +49,7 @@ NIGHTLY += safety.LONG + named_cluster.LONG + server.LONG + cql_verbs.LONG + mem
 NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG + drills.LONG + roll_backs.LONG
-NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG
+NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG + reports.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY
