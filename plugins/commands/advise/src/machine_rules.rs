@@ -158,7 +158,9 @@ fn check_space(report: &ScriptReport, verdicts: &mut Verdicts) {
             mount_point,
             format!("{mount_point} is over {MAX_DISK_PERCENT} % full, so compactions can fail"),
             format!("{percent} % used, {} free", bytes(free << 10)),
-            format!("`quorate clear-snapshots --older-than 7d {NODES}`, or `quorate grow`"),
+            format!(
+                "look for old snapshots with `quorate list-snapshots {NODES}`, or `quorate grow`"
+            ),
         );
     }
 }

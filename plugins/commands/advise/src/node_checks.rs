@@ -1,6 +1,7 @@
 //! Checks one node, and collects the facts that the rules about the cluster need.
 use crate::{
-    machine_rules, rule::Rule, setting_rules, table_rules, verdicts::Verdicts, waivers::Waivers,
+    machine_rules, rule::Rule, schema_rules::Logins, setting_rules, table_rules,
+    verdicts::Verdicts, waivers::Waivers,
 };
 use quorate_drift::Configuration;
 use quorate_sdk::{Args, Cql, Failure, Host, Node, PeerFiles, PeerScript};
@@ -18,8 +19,8 @@ pub(crate) struct NodeResult {
     pub(crate) clock_ahead_ms: Option<(i64, i64)>,
     /// The seeds in `cassandra.yaml`, or `None` if its seed provider has no such list.
     pub(crate) seeds: Option<Vec<String>>,
-    /// Whether clients must log in, or `None` if that is unknown.
-    pub(crate) has_logins: Option<bool>,
+    /// How clients log in, or `None` if that is unknown.
+    pub(crate) logins: Option<Logins>,
 }
 
 pub(crate) fn check<H: Host + PeerScript + PeerFiles + Cql>(
@@ -53,7 +54,7 @@ pub(crate) fn check<H: Host + PeerScript + PeerFiles + Cql>(
     }
     let authenticator = found.settings.get("authenticator");
     let class = authenticator.and_then(|it| it.running.text().or(it.file.text()));
-    result.has_logins = class.map(|class| class != "AllowAllAuthenticator");
+    result.logins = class.map(Logins::of);
     // Without the node's name, the report can merge the reasons of all nodes.
     for unchecked in &mut result.verdicts.unchecked {
         unchecked.why = unchecked.why.replace(&format!("{}: ", node.facts().key), "");

@@ -2,6 +2,7 @@
 //! directory that stands for the machine.
 use crate::{
     node_checks::{NodeResult, check},
+    schema_rules::Logins,
     table_rules::{PARTITIONS, TOMBSTONES},
     waivers::Waivers,
 };
@@ -152,7 +153,7 @@ fn assert_verdicts(cases: &[(&str, &str)]) {
 fn healthy_node_takes_one_script_and_has_no_fault() {
     assert_verdicts(&[("", ""), (r"sed -i 's/$/\r/; 1s/^/\xef\xbb\xbf/' conf/*.yaml", "")]);
     let (result, scripts) = check_machine("", no_rows(), false);
-    assert_eq!((scripts, result.has_logins), (1, Some(false)));
+    assert_eq!((scripts, result.logins), (1, Some(Logins::Off)));
     assert_eq!(result.seeds.unwrap(), ["a", "b"]);
     assert!(matches!(result.clock_ahead_ms, Some((..=0, 0..))), "{:?}", result.clock_ahead_ms);
 }
@@ -176,6 +177,7 @@ fn setting_rules_fire_on_their_faults() {
         ("set_key 'commit_failure_policy: ignore'", "disk-failure-policy:commit_failure_policy"),
         ("set_key 'concurent_reads: 1'", "unknown-setting:concurent_reads"),
         (&format!("echo {replace}=a >conf/jvm-server.options"), "replace-address:"),
+        (&format!("sed -i s/-Dcassandra.storagedir/{replace}/ proc/7/cmdline"), "replace-address:"),
         (&format!("echo '#{replace}=a' >conf/jvm-server.options"), ""),
         (
             &format!("echo 'JVM_OPTS=\"{replace}_first_boot=a\"' >conf/cassandra-env.sh"),
@@ -210,6 +212,8 @@ fn table_rules_fire_on_their_faults() {
     let rows = json!([["shop", "t", 2299.0]]);
     assert_eq!(verdicts_with("", (PARTITIONS, rows.clone())), "large-partitions:shop.t");
     assert_eq!(verdicts_with("", (TOMBSTONES, rows)), "tombstones:shop.t");
+    let history = json!([["system_distributed", "repair_history", 200]]);
+    assert_eq!(verdicts_with("", (PARTITIONS, history)), "");
 }
 
 #[test]

@@ -1,14 +1,14 @@
 //! The rules about replication, tables and logins, which one run checks for the whole cluster.
 use crate::{
     rule::Rule,
-    table_rules::local_query,
+    table_rules::{UNCHECKED_KEYSPACES, local_query},
     verdicts::{Verdicts, shell_word},
 };
 use quorate_sdk::{
     Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, NodeFacts,
     cql::{quote_name, quote_string},
 };
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const KEYSPACES: &str =
@@ -21,20 +21,12 @@ pub(crate) const PING: &str = "SELECT release_version FROM system.local";
 const AUTH: &str = "system_auth";
 /// The fewest replicas with which a quorum survives the loss of one.
 const SAFE_FACTOR: usize = 3;
-/// Cassandra's own keyspaces whose loss does no harm, or which it replicates by itself.
-const UNCHECKED_KEYSPACES: [&str; 6] = [
-    "system",
-    "system_accord",
-    "system_cluster_metadata",
-    "system_distributed",
-    "system_schema",
-    "system_traces",
-];
 
 #[derive(Default)]
 struct DataCenter<'a> {
     nodes: usize,
-    racks: BTreeSet<&'a str>,
+    /// The number of nodes in each rack.
+    racks: BTreeMap<&'a str, usize>,
 }
 
 type DataCenters<'a> = BTreeMap<&'a str, DataCenter<'a>>;
@@ -66,11 +58,30 @@ fn read_keyspaces(host: &impl Cql) -> Result<Vec<Keyspace>, String> {
     Ok(keyspaces.collect())
 }
 
-/// Checks all rules of this file. `has_logins` is `None` if no node has shown its authenticator.
+/// The way in which clients log in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Logins {
+    Off,
+    /// A client's certificate decides, whatever password it sends.
+    Certificates,
+    Passwords,
+}
+
+impl Logins {
+    pub(crate) fn of(authenticator: &str) -> Self {
+        match authenticator {
+            "AllowAllAuthenticator" => Self::Off,
+            class if class.starts_with("MutualTls") => Self::Certificates,
+            _ => Self::Passwords,
+        }
+    }
+}
+
+/// Checks all rules of this file. `logins` is `None` if no node has shown its authenticator.
 pub(crate) fn check(
     host: &impl Cql,
     ring: &[NodeFacts],
-    has_logins: Option<bool>,
+    logins: Option<Logins>,
     repair_interval_ms: u64,
     verdicts: &mut Verdicts,
 ) {
@@ -85,18 +96,18 @@ pub(crate) fn check(
     for node in ring {
         let center = centers.entry(&node.data_center).or_default();
         center.nodes += 1;
-        center.racks.insert(&node.rack);
+        *center.racks.entry(&node.rack).or_default() += 1;
     }
     let (auth, others): (Vec<_>, Vec<_>) = keyspaces.iter().partition(|it| it.name == AUTH);
-    match has_logins {
-        Some(true) => {
+    match logins {
+        Some(Logins::Off) => {}
+        Some(logins) => {
             for keyspace in auth {
                 check_auth_replicas(keyspace, &centers, verdicts);
                 check_excess(keyspace, &centers, verdicts);
             }
-            check_default_login(host, verdicts);
+            check_default_login(host, logins, verdicts);
         }
-        Some(false) => {}
         None => {
             verdicts.skip(&[Rule::AuthReplicas, Rule::DefaultLogin], "no authenticator was read")
         }
@@ -142,12 +153,17 @@ impl Keyspace {
 
     /// Returns the fix for a `SimpleStrategy` whose conversion moves replicas.
     fn convert(&self, centers: &DataCenters<'_>) -> String {
-        let factors = centers.iter().map(|(name, center)| (*name, center.nodes.min(SAFE_FACTOR)));
+        let factor = self.factors.values().copied().max().unwrap_or(1);
+        let factors = centers.iter().map(|(name, center)| (*name, center.nodes.min(factor)));
+        let (name, alter) = (&self.name, self.alter(factors));
+        let risk = match name == AUTH {
+            true => "logins can fail, and no node may start,",
+            false => "reads can miss rows",
+        };
         format!(
-            "after a backup, {} and then `quorate repair --table {}`. Replicas move, so reads can \
-             miss rows until the repair ends",
-            self.alter(factors),
-            self.name
+            "replicas move, so take a backup, check the free space and pause the writes. Then run \
+             `quorate repair --table {name}`, `quorate cleanup --table {name}`, {alter} and the \
+             repair again; {risk} until it ends"
         )
     }
 
@@ -185,10 +201,13 @@ fn check_auth_replicas(auth: &Keyspace, centers: &DataCenters<'_>, verdicts: &mu
 }
 
 /// Tries the default password, unless the role is known to be locked: a server may log the attempt.
-fn check_default_login(host: &impl Cql, verdicts: &mut Verdicts) {
+fn check_default_login(host: &impl Cql, logins: Logins, verdicts: &mut Verdicts) {
     let role = select::<(Option<bool>,)>(host, DEFAULT_ROLE);
     if role.is_ok_and(|rows| !rows.contains(&(Some(true),))) {
         return;
+    }
+    if logins == Logins::Certificates {
+        return verdicts.skip(&[Rule::DefaultLogin], "with mutual TLS, a login tests no password");
     }
     let login = CqlLogin { user: "cassandra".into(), password: DEFAULT_PASSWORD.into() };
     let refusals = ["password are incorrect", "not permitted to log in"];
@@ -198,7 +217,9 @@ fn check_default_login(host: &impl Cql, verdicts: &mut Verdicts) {
             "",
             "the role cassandra has its default password, so anybody can delete all data",
             "the login has succeeded",
-            "as another superuser, `quorate cql 'ALTER ROLE cassandra WITH LOGIN = false'`",
+            // Cassandra refuses this from the role itself, which may be the only superuser.
+            "log in as another superuser, and run `quorate cql 'ALTER ROLE cassandra WITH \
+             SUPERUSER = false AND LOGIN = false'`",
         ),
         // A login also fails if the replicas of its role are down.
         Err(error) if refusals.iter().any(|text| error.message.contains(text)) => {}
@@ -245,6 +266,12 @@ fn check_excess(keyspace: &Keyspace, centers: &DataCenters<'_>, verdicts: &mut V
         if factor > nodes {
             let factors = keyspace.factors.iter().map(|(name, factor)| (name.as_str(), *factor));
             let fix = match nodes {
+                // Without any factor, Cassandra would fill in its default of 1.
+                0 if !factors.clone().any(|(name, _)| centers.contains_key(name)) => {
+                    let real = centers.iter().map(|(name, it)| (*name, it.nodes.min(factor)));
+                    let (alter, name) = (keyspace.alter(real), &keyspace.name);
+                    format!("{alter}, and then `quorate repair --table {name}`")
+                }
                 0 => keyspace.alter(factors.filter(|(name, _)| centers.contains_key(name))),
                 _ => keyspace.fix(nodes, center),
             };
@@ -277,11 +304,13 @@ fn check_durable_writes(keyspace: &Keyspace, verdicts: &mut Verdicts) {
     }
 }
 
-/// With two racks, one holds half of the replicas or more. A single rack promises nothing.
+/// Each rack gets one replica, and the rest can all be in one rack. A single rack promises nothing.
 fn check_racks(keyspaces: &[&Keyspace], centers: &DataCenters<'_>, verdicts: &mut Verdicts) {
     for (name, center) in centers.iter().filter(|(_, center)| center.racks.len() > 1) {
         let racks = center.racks.len();
-        let loses_quorum = |factor: usize| factor - factor.div_ceil(racks) <= factor / 2;
+        let largest = center.racks.values().copied().max().unwrap_or(0);
+        let in_one_rack = |factor: usize| largest.min(factor.saturating_sub(racks) + 1);
+        let loses_quorum = |factor: usize| factor - in_one_rack(factor) <= factor / 2;
         let exposed = keyspaces.iter().find_map(|keyspace| {
             let factor = *keyspace.factors.get(*name)?;
             (factor >= SAFE_FACTOR && loses_quorum(factor)).then_some((&keyspace.name, factor))

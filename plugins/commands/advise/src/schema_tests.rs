@@ -1,6 +1,6 @@
 //! Each rule about the schema fires on its fault, and is quiet without it.
 use crate::{
-    schema_rules::{DEFAULT_ROLE, KEYSPACES, PING, TABLES, check},
+    schema_rules::{DEFAULT_ROLE, KEYSPACES, Logins, PING, TABLES, check},
     verdicts::Verdicts,
 };
 use quorate_sdk::{CallError, Cql, CqlOptions, CqlRows, NodeFacts, testing::member};
@@ -14,7 +14,7 @@ struct Cluster {
     has_durable_writes: bool,
     /// `gc_grace_seconds` and `default_time_to_live` of the one table.
     table: (u32, u32),
-    has_logins: bool,
+    authenticator: &'static str,
     /// The error of the default login, if it fails.
     login_error: Option<&'static str>,
     has_cql: bool,
@@ -63,13 +63,13 @@ fn verdicts(change: fn(&mut Cluster)) -> Verdicts {
         shop: per_dc(json!({"dc1": "3", "gone": "0"})),
         has_durable_writes: true,
         table: (864_000, 0),
-        has_logins: true,
+        authenticator: "PasswordAuthenticator",
         login_error: Some("Provided username cassandra and/or password are incorrect"),
         has_cql: true,
     };
     change(&mut cluster);
     let (mut verdicts, week_ms) = (Verdicts::default(), 7 * 86_400_000);
-    check(&cluster, &cluster.ring, Some(cluster.has_logins), week_ms, &mut verdicts);
+    check(&cluster, &cluster.ring, Some(Logins::of(cluster.authenticator)), week_ms, &mut verdicts);
     verdicts
 }
 
@@ -94,7 +94,12 @@ fn login_rules_fire_only_with_logins() {
         it.ring.push(member(4, "dc 2", "a"));
     });
     assert_fires("default-login", "ALTER ROLE", |it| it.login_error = None);
-    assert_quiet(|it| (it.has_logins, it.auth, it.login_error) = (false, simple("1"), None));
+    assert_quiet(|it| {
+        (it.authenticator, it.auth, it.login_error) = ("AllowAllAuthenticator", simple("1"), None);
+    });
+    let found =
+        verdicts(|it| (it.authenticator, it.login_error) = ("MutualTlsAuthenticator", None));
+    assert_eq!((found.faults.len(), found.unchecked.len()), (0, 1));
 }
 
 #[test]
@@ -109,7 +114,14 @@ fn replication_rules_fire_on_their_faults() {
     assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': 3}\"`", |it| {
         it.shop["gone"] = "3".into()
     });
+    assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': 3}", |it| {
+        it.shop = per_dc(json!({"renamed": "3"}));
+    });
     assert_fires("racks", "move-dc --dc dc1", |it| it.ring[2].rack = "a".into());
+    assert_fires("racks", "move to 5 racks", |it| {
+        it.ring.extend([member(4, "dc1", "a"), member(5, "dc1", "a")]);
+        it.shop["dc1"] = "5".into();
+    });
     assert_quiet(|it| {
         it.ring.iter_mut().for_each(|node| node.rack = "a".into());
         it.shop = simple("3");

@@ -153,15 +153,18 @@ fn check_replace_address(found: &Configuration, facts: &NodeFacts, verdicts: &mu
         ("-Dcassandra.replace_address_first_boot", "a start with an empty disk replaces a node"),
     ] {
         let Some(setting) = found.settings.get(name) else { continue };
-        if matches!(setting.file, Value::Unset | Value::Unknown) {
-            continue;
-        }
-        let fix = match setting.source.ends_with(".options") {
+        // If no file shows it for certain, the process has it from a variable.
+        let (value, source) = match (&setting.file, &setting.running) {
+            (Value::Unset, _) | (Value::Unknown, Value::Unset | Value::Unknown) => continue,
+            (Value::Unknown, running) => (running, "cassandra-env.sh or the service's variables"),
+            (file, _) => (file, setting.source.as_str()),
+        };
+        let fix = match source.ends_with(".options") {
             true => format!("`quorate configure --unset={name} {NODES}`"),
-            false => format!("delete the option from {}", setting.source),
+            false => format!("delete the option from {source}"),
         };
         let problem = format!("{name} is left over, so {consequence}");
-        let evidence = format!("{} in {}", setting.file, setting.source);
+        let evidence = format!("{value} in {source}");
         verdicts.fault(Rule::ReplaceAddress, "", problem, evidence, fix);
     }
 }

@@ -83,8 +83,8 @@ pub fn run<H: Host + PeerScript + PeerFiles + Cql + Results>(
     let mut values = node.values::<NodeResult>(READ)?;
     let mut results = Vec::from_iter(values.iter_mut().filter_map(|it| it.value.as_mut()));
     let (ring, mut cluster) = (node.host().topology()?.nodes, Verdicts::default());
-    let has_logins = results.iter().filter_map(|result| result.has_logins).max();
-    schema_rules::check(node.host(), &ring, has_logins, repair_interval_ms(args)?, &mut cluster);
+    let logins = results.iter().filter_map(|result| result.logins).max();
+    schema_rules::check(node.host(), &ring, logins, repair_interval_ms(args)?, &mut cluster);
     ring_rules::check_versions(&ring, &mut cluster);
     ring_rules::check_seeds(&ring, &mut results);
     ring_rules::check_clocks(&mut results);

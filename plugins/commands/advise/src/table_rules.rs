@@ -12,6 +12,16 @@ pub(crate) const PARTITIONS: &str = "SELECT keyspace_name, table_name, mebibytes
 pub(crate) const TOMBSTONES: &str = "SELECT keyspace_name, table_name, p99th \
     FROM system_views.tombstones_per_read WHERE p99th > 1000 ALLOW FILTERING";
 
+/// Cassandra's own keyspaces whose loss does no harm, or which it replicates by itself.
+pub(crate) const UNCHECKED_KEYSPACES: [&str; 6] = [
+    "system",
+    "system_accord",
+    "system_cluster_metadata",
+    "system_distributed",
+    "system_schema",
+    "system_traces",
+];
+
 /// Returns the options of a query that one node can answer.
 pub(crate) fn local_query() -> CqlOptions {
     CqlOptions {
@@ -48,7 +58,10 @@ pub(crate) fn check(host: &impl Cql, found: &Configuration, verdicts: &mut Verdi
             &table,
             format!("reads of {table} scan over 1000 tombstones, so they can time out or fail"),
             format!("{count:.0} in the 99th percentile"),
-            format!("`quorate compact --table {table} {NODES}`, and delete less in the data model"),
+            format!(
+                "`quorate compact --table {table} --split-output {NODES}`, and delete less in the \
+                 data model"
+            ),
         );
     }
 }
@@ -66,6 +79,10 @@ fn query(host: &impl Cql, rule: Rule, text: &str, verdicts: &mut Verdicts) -> Ve
         tables.collect::<Option<Vec<_>>>().ok_or_else(|| "a row has an unexpected form".into())
     });
     let mut tables = tables.inspect_err(|why| verdicts.skip(&[rule], why)).unwrap_or_default();
+    let is_checked = |table: &str| {
+        table.split_once('.').is_none_or(|(keyspace, _)| !UNCHECKED_KEYSPACES.contains(&keyspace))
+    };
+    tables.retain(|(table, _)| is_checked(table));
     tables.sort_by(|left, right| right.1.total_cmp(&left.1));
     tables
 }

@@ -111,8 +111,8 @@ fn conversion_steps(keyspace: &Replication, factor: usize, members: &[&NodeFacts
     match keyspace.simple_factor() == Some(factor) && keeps_placement(factor, members) {
         true => format!("Run `{statement}`, which moves no data"),
         false => format!(
-            "Run `{statement}`, then at once `quorate repair --table {}`. Replicas move, \
-             so reads can miss rows until that repair ends",
+            "Replicas move, so pause the writes and run `quorate repair --table {}`. Run \
+             `{statement}`, then at once that repair again. Reads can miss rows until it ends",
             keyspace.keyspace
         ),
     }
@@ -141,6 +141,11 @@ fn check_changeable(keyspace: &Replication, sizes: &Sizes) -> Result<(), String>
     }
     match known == *keyspace {
         true => Ok(()),
+        // Without any factor, Cassandra would fill in its default of 1.
+        false if known.options.is_empty() => {
+            Err("lists only data centers without nodes; correct their names with ALTER KEYSPACE"
+                .into())
+        }
         false => Err(format!("lists a data center without nodes. Run `{}`", known.statement())),
     }
 }

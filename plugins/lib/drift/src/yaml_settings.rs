@@ -15,7 +15,7 @@ use quorate_lifecycle::{
     settings::{is_known, other_names, top},
 };
 use quorate_sdk::{CallError, Cql, CqlOptions, cql::quote_string};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const YAML: &str = "cassandra.yaml";
 const COMPACTORS: &str = "concurrent_compactors";
@@ -98,8 +98,11 @@ fn file_value(yaml: &Yaml, key: &str) -> Value {
 fn rows_of(key: &str) -> Vec<String> {
     if key.contains('.') {
         let is_shown = NESTED.contains(&(key, true));
-        // 4.0 joins the names with an underscore.
-        return if is_shown { vec![key.into(), key.replace('.', "_")] } else { Vec::new() };
+        // 4.0 joins the names with an underscore, and leaves out `require`.
+        let joined = key.replace(".require_", ".").replace('.', "_");
+        let rows = [key.into(), key.replace('.', "_"), joined];
+        let rows = BTreeSet::from_iter(rows.into_iter().filter(|_| is_shown));
+        return rows.into_iter().collect();
     }
     if CLASS_KEYS.contains(&key) {
         vec![format!("{key}.class_name"), key.into()]
@@ -213,4 +216,17 @@ impl YamlSettings {
 fn is_same(key: &str, file: &str, running: &str) -> bool {
     let has_case = key == "cluster_name" || file.contains(['/', '[']);
     file == running || !has_case && file.eq_ignore_ascii_case(running)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tls_switch_is_found_under_its_name_in_4_0() {
+        let yaml = Yaml::parse("client_encryption_options: {require_client_auth: true}\n").unwrap();
+        let rows = [("client_encryption_options_client_auth".into(), Some("false".into()))].into();
+        let settings = YamlSettings::new(&yaml, Line(4, 0), &[]).compare(&rows);
+        assert!(settings["client_encryption_options.require_client_auth"].is_pending);
+    }
 }

@@ -46,6 +46,7 @@ fn new_data_center_copies_the_source_factor() {
     for (old, text) in [("a=3", "k=2"), ("a=2/1", "transient"), ("a=1 x=1", "'a': '1'}`")] {
         assert!(add("k", old, None).unwrap_err().contains(text), "{old}");
     }
+    assert!(add("k", "x=3", Some(2)).unwrap_err().contains("correct their names"));
 }
 
 #[test]
