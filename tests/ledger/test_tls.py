@@ -104,8 +104,27 @@ def test_tls_changes_lose_no_request(fresh_bed):
         assert not path.is_file() or not re.search(f"{PASSWORD}|PRIVATE KEY-----\n".encode(), path.read_bytes()), path
 
     assert_changes_nothing(bed, ["rotate", "--cert", second], "issued by CN=old-ca")
+    check_rotation_after_expiry(bed, new, third)
     check_required_clients(bed, new)
     bed.is_intact = True
+
+
+def check_rotation_after_expiry(bed, authority, valid):
+    """The ring lives on its old connections, so a restart would cut the node off."""
+    expired = issue_all(bed, authority, "ran-out", days=-1)
+    for node in bed.nodes:
+        (keystore,), name = node.yaml.parent.glob("quorate-internode-keystore.*"), node.address
+        if keystore.suffix == ".pem":
+            keystore.write_text((expired / f"{name}.key").read_text() + (expired / f"{name}.pem").read_text())
+        else:
+            # Java reads PKCS#12 also where it expects JKS.
+            export = f"pkcs12 -export -passout 'pass:{PASSWORD}' -inkey {name}.key -in {name}.pem"
+            openssl(expired, f"{export} -out {keystore}")
+        node.tell("reloadssl")
+    run = bed.console.run(["tls", "status"])
+    assert run.process.returncode == 6 and run.matching("the internode certificate expired on"), run.tail()
+    assert not bed.console.succeed("tls", "rotate", "--cert", str(valid)).matching("stopping")
+    bed.console.succeed("tls", "status")
 
 
 def check_required_clients(bed, authority):
