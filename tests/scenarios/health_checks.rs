@@ -37,6 +37,13 @@ async fn saved_script_holds_the_job_also_after_continue() {
     env.run_cli(&["set", &id, "--no-gate", "mine"]).await.code(0);
     job.finish().await.code(0);
 
+    let held = env.command(&["run", "-c", "shop", "--command", "true"]).spawn().unwrap();
+    let mut job = RunningCli::new(held);
+    job.wait_for_line("the health check mine fails").await;
+    let id = job.job_id();
+    env.run_cli(&["cancel", &id]).await.code(0);
+    job.finish().await.assert_stdout(&format!("`quorate continue {id} --reopen`"));
+
     // It holds no job that only reads, and the next one can leave it out.
     env.run_cli(&["run", "-c", "shop", "--impact", "none", "--", "true"]).await.code(0);
     let dry_run = ["run", "-c", "shop", "--dry-run", "--command", "true"];

@@ -327,7 +327,7 @@ fn counts_at_end_text(
         ),
         Some(JobEnd::Stopped { left }) if view.job.cancelled().is_some() => format!(
             "cancelled with {} and {left} {state}; if you change your mind, run `quorate \
-             continue {job} --reopen`",
+             continue {job}`",
             finished_text(sum)
         ),
         Some(JobEnd::Stopped { left }) => {
