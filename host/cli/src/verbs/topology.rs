@@ -2,6 +2,7 @@
 use crate::{
     args::{SurveyArgs, TopologyArgs, TopologyFormat},
     flags_to_spec,
+    invoked_name::with_invoked_name,
     terminal_client::{SurveyClient, home},
     ui::stdout_stderr::{eprint_line, print_line},
 };
@@ -73,7 +74,7 @@ fn print_cluster(
     let guard = Guard::new(topology, &policy);
     let view = TopologyView { topology, guard: &guard, policy: &policy, view_findings };
     match args.output {
-        TopologyFormat::Text => print_line(view.text().trim_end()),
+        TopologyFormat::Text => print_line(&with_invoked_name(view.text().trim_end())),
         TopologyFormat::Json => print_line(&view.json().to_string()),
         TopologyFormat::Svg => print_line(view.svg().trim_end()),
     }
