@@ -227,7 +227,10 @@ async fn input_before_prompt_is_ignored() {
         read.unwrap();
         let out = String::from_utf8_lossy(&shown).into_owned();
         let output = CliOutput { code: status.unwrap().code().unwrap(), out, err: String::new() };
-        output.code(code).assert_stdout("install bounce, and grant service?").assert_stdout(told);
+        output
+            .code(code)
+            .assert_stdout("install bounce, and grant peer-script")
+            .assert_stdout(told);
     }
     env.shutdown().await;
 }

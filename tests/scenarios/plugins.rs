@@ -7,6 +7,9 @@ use std::{
     process::Command,
 };
 
+/// The capabilities that the bundled `restart` imports.
+pub const RESTART_GRANTS: &str = "peer-script,peer-files,cql,service";
+
 /// A component that comes with quorate, as a file that somebody may install.
 pub fn component(env: &TestEnv, name: &str) -> PathBuf {
     let all = quorate_bundled::commands().iter().chain(quorate_bundled::strategies());
@@ -36,11 +39,13 @@ async fn plugin_is_described_granted_listed_and_removed() {
         .assert_stdout("with your service command, after the quorum check (service)")
         .assert_stdout("local name: bounce (original name: restart)")
         .assert_stdout("not signed")
-        .assert_stderr("add --grant service");
+        .assert_stderr(&format!("add --grant {RESTART_GRANTS}"));
     plugin(&env, &["add", file, "--as", "bounce", "--grant", "shell", "--yes"])
         .await
         .code(3)
-        .assert_stderr("capabilities that you did not grant: service\n");
+        .assert_stderr(
+            "capabilities that you did not grant: peer-script, peer-files, cql, service\n",
+        );
     plugin(&env, &["list"]).await.code(0).assert_stdout("no plugins are installed");
     for (name, taken) in [
         ("restart", "already used by a built-in command"),
@@ -48,23 +53,24 @@ async fn plugin_is_described_granted_listed_and_removed() {
         ("plan", "already used by a built-in command"),
         ("../x", "invalid plugin name"),
     ] {
-        let words = ["add", file, "--as", name, "--grant", "service"];
+        let words = ["add", file, "--as", name, "--grant", RESTART_GRANTS];
         plugin(&env, &words).await.code(2).assert_stderr(taken);
     }
-    plugin(&env, &["add", file, "--as", "bounce", "--grant", "service"])
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", RESTART_GRANTS])
         .await
         .code(0)
         .assert_stdout("bounce is installed");
-    plugin(&env, &["add", file, "--as", "bounce", "--grant", "service"])
+    plugin(&env, &["add", file, "--as", "bounce", "--grant", RESTART_GRANTS])
         .await
         .code(2)
         .assert_stderr("quorate plugin update bounce");
     plugin(&env, &["list"]).await.code(0).assert_stdout("bounce").assert_stdout("service");
     let all = plugin(&env, &["list", "--output", "json"]).await.code(0).out;
     let all: serde_json::Value = serde_json::from_str(&all).unwrap();
-    assert_eq!(all["plugins"][0]["capabilities"], serde_json::json!(["service"]));
+    let capabilities = serde_json::json!(["cql", "peer-files", "peer-script", "service"]);
+    assert_eq!(all["plugins"][0]["capabilities"], capabilities);
     assert_eq!(all["plugins"][0]["own_name"], "restart");
-    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout(" UTC: service");
+    plugin(&env, &["info", "bounce"]).await.code(0).assert_stdout(", service");
     plugin(&env, &["info", file]).await.code(0).assert_stdout("takes the node down");
     plugin(&env, &["update"]).await.code(0).assert_stdout("is up to date");
 

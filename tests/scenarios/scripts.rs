@@ -258,7 +258,14 @@ async fn user_command_shadows_bundled_without_its_trust() {
     env.run_cli(&["--help"]).await.code(0).assert_stdout("Mine (yours; overrides quorate's)");
     let users = env.run_job("flush", &["--stop-after", "1"]).await.code(4).job_id();
     let file = component(&env, "restart");
-    let add = ["add", file.to_str().unwrap(), "--as", "status", "--grant", "service"];
+    let add = [
+        "add",
+        file.to_str().unwrap(),
+        "--as",
+        "status",
+        "--grant",
+        crate::plugins::RESTART_GRANTS,
+    ];
     plugin(&env, &add).await.code(0).assert_stdout("instead of the built-in `status`");
     // A script that can't be run doesn't become the bundled command either.
     install_script(&env, "cleanup", "# C* strategi: all\n");

@@ -138,7 +138,7 @@ impl Sim {
     /// Gives a node the boot id of the machine that runs the simulation.
     pub fn share_local_boot_id(&self, node: usize) {
         let boot_id = "sys/kernel/random/boot_id";
-        let own = path_shims::proc(&self.world.root, node).join(boot_id);
+        let own = proc_and_mounts::proc(&self.world.root, node).join(boot_id);
         let copied = std::fs::copy(std::path::Path::new("/proc").join(boot_id), own);
         copied.expect("this machine has no boot id, or the simulation can't write its own files");
     }
@@ -146,7 +146,7 @@ impl Sim {
     /// Mounts a node's data where it is missing or empty; what runs there already goes on without.
     pub fn mount_data(&self, node: usize) {
         self.world.with_cluster(|cluster, _| cluster.node_mut(node).data_is_missing = false);
-        let files = path_shims::proc(&self.world.root, node);
+        let files = proc_and_mounts::proc(&self.world.root, node);
         proc_and_mounts::write_mounts(&files, true)
             .expect("the simulation can't write its own files");
     }

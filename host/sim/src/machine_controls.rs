@@ -94,6 +94,6 @@ impl MachineControls {
             disks[node].install(spec, spec.version_of(node))?;
             disks[node].write_stock_configuration()?;
         }
-        proc_and_mounts::write_new_boot(&path_shims::proc(root, node), true)
+        proc_and_mounts::write_new_boot(&proc_and_mounts::proc(root, node), true)
     }
 }

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::proc_and_mounts;
+use crate::proc_and_mounts::{self, proc};
 use crate::sim_spec::SimRelease;
 use crate::tool_call_fifo::{calls_folder, quoted, request_fifo};
 
@@ -110,11 +110,6 @@ pub(crate) fn home(root: &Path, node: usize) -> PathBuf {
 /// Where a node's Cassandra is installed.
 pub(crate) fn cassandra(root: &Path, node: usize) -> PathBuf {
     root.join("nodes").join(node.to_string()).join("cassandra")
-}
-
-/// What a node's /proc tells of its machine.
-pub(crate) fn proc(root: &Path, node: usize) -> PathBuf {
-    root.join("nodes").join(node.to_string()).join("proc")
 }
 
 /// Where jobs of all accounts see each other on a node, in place of its `/tmp`.

@@ -1,13 +1,18 @@
 //! A node's machine: its simulated /proc and its reboot behaviour.
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use crate::seeded_rng::SeededRng;
+
+/// What a node's /proc tells of its machine.
+pub(crate) fn proc(root: &Path, node: usize) -> PathBuf {
+    root.join("nodes").join(node.to_string()).join("proc")
+}
 
 /// How a node's machine reboots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

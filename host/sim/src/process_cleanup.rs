@@ -58,7 +58,7 @@ pub(crate) fn kill_all(root: &Path) -> Vec<u32> {
 
 /// Like [`kill_all`], for the processes of one node.
 pub(crate) fn kill_node(root: &Path, node: usize) -> Vec<u32> {
-    let files = path_shims::proc(root, node);
+    let files = crate::proc_and_mounts::proc(root, node);
     kill_until_gone(|| find_marked(PROC, &files, &path_shims::home(root, node)))
 }
 

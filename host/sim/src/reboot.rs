@@ -44,7 +44,7 @@ async fn reboot(world: Arc<World>, sshd: Arc<Sshd>, node: usize) {
         cluster.node_mut(node).data_is_missing = behavior.data != DataMount::Ready;
         cluster.node_mut(node).service_has_exited = false;
     });
-    let files = path_shims::proc(&world.root, node);
+    let files = proc_and_mounts::proc(&world.root, node);
     let renewed =
         proc_and_mounts::write_new_boot(&files, !matches!(behavior.data, DataMount::After(_)));
     renewed.expect("the simulation can't write its own files");

@@ -21,7 +21,7 @@ use crate::schema::{PlacedKeyspace, Schema};
 use crate::seeded_rng::{SeededRng, uuid_text};
 use crate::sim_spec::{SimRelease, SimSpec};
 use crate::stored_rows;
-use crate::{path_shims, visible_process};
+use crate::visible_process;
 
 /// Commands that are remembered per node; older ones are only counted.
 const REMEMBERED_COMMANDS: usize = 1000;
@@ -149,7 +149,7 @@ impl World {
             }
             if self.spec.shows_processes && cluster.node(entry.1).phase == ProcessPhase::Down {
                 // The files are gone once the simulation has ended.
-                let _ = visible_process::hide(&path_shims::proc(&self.root, entry.1));
+                let _ = visible_process::hide(&crate::proc_and_mounts::proc(&self.root, entry.1));
             }
             self.node_changed[entry.1].notify_waiters();
             // Nobody needs to listen.
@@ -209,7 +209,8 @@ impl World {
             lock(&self.versions)[node] = config.version;
             let joins = disk.jvm_property(config.version, "join_ring");
             cluster.node_mut(node).awaits_join = joins.as_deref() == Some("false");
-            let proc = self.spec.shows_processes.then(|| path_shims::proc(&self.root, node));
+            let proc =
+                self.spec.shows_processes.then(|| crate::proc_and_mounts::proc(&self.root, node));
             if let Some(Err(error)) =
                 proc.map(|it| visible_process::show(&it, disk, config.version))
             {

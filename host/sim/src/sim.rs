@@ -248,7 +248,7 @@ impl Sim {
     /// # Errors
     /// The machine's files cannot be written.
     pub fn show_no_cassandra_process(&self, node: usize) -> std::io::Result<()> {
-        let first = path_shims::proc(&self.world.root, node).join("1");
+        let first = crate::proc_and_mounts::proc(&self.world.root, node).join("1");
         std::fs::create_dir_all(&first)?;
         std::fs::write(first.join("cmdline"), "init\0")
     }
@@ -414,7 +414,7 @@ fn install(world: &World) -> std::io::Result<Vec<NodeDisk>> {
         let (spec, version) = (&world.spec, world.spec.version_of(node));
         path_shims::install_java(&world.root, node, version)?;
         let disk = NodeDisk::new(path_shims::cassandra(&world.root, node), spec)?;
-        let proc = path_shims::proc(&world.root, node);
+        let proc = crate::proc_and_mounts::proc(&world.root, node);
         if spec.shows_processes {
             crate::visible_process::write_kernel_files(&proc)?;
         }

@@ -19,7 +19,7 @@ pub(super) const GROUPS: [Group; 8] = [
         is_brief: false,
         verbs: &[
             (10, &["demo", "cluster", "doctor", "health", "node"]),
-            (60, &["topology", "plan", "cql"]),
+            (60, &["topology", "plan"]),
         ],
     },
     Group {
@@ -47,10 +47,10 @@ pub(super) const GROUPS: [Group; 8] = [
         )],
     },
     Group {
-        title: "Find faults, and measure",
+        title: "Find faults, measure and query",
         declared: Some(HelpGroup::Measure),
         is_brief: true,
-        verbs: &[(90, &["stress"])],
+        verbs: &[(90, &["cql", "stress"])],
     },
     Group {
         title: "Maintain SSTables and snapshots",

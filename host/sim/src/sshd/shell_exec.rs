@@ -79,7 +79,7 @@ fn start_shell(
             format!("127.0.0.1 40000 {} 22", shared.world.machines[node].address),
         )
         .env(process_cleanup::MARKER, root)
-        .env(process_cleanup::PROC, path_shims::proc(root, node))
+        .env(process_cleanup::PROC, crate::proc_and_mounts::proc(root, node))
         // All nodes are on one machine, and each has a `/tmp` of its own.
         .env("QUORATE_LEASE_DIR", path_shims::shared(root, node))
         .current_dir(home)

@@ -111,7 +111,7 @@ fn check_heap(found: &Configuration, verdicts: &mut Verdicts) {
                 "",
                 "the heap may take over 3/4 of the memory, so the kernel can kill Cassandra",
                 format!("heap {}, memory {}", bytes(heap), bytes(memory)),
-                format!("`quorate configure --jvm -Xms{half}M --jvm -Xmx{half}M {NODES}`"),
+                format!("`quorate configure --jvm=-Xms{half}M --jvm=-Xmx{half}M {NODES}`"),
             );
         }
         Some(_) => {}

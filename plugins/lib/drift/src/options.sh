@@ -1,4 +1,4 @@
-# Prints the JVM options of the node's process and files, the lines of its rack file, and the copy of
+# Prints the JVM options of the node's process and files, the lines of its rack file, and a copy of
 # its cassandra.yaml. $report keeps that output. It runs after find_process.sh and yaml_copy.sh.
 # shellcheck shell=sh disable=SC2154 # Those scripts set the variables.
 set --

@@ -21,7 +21,7 @@ const SCRIPTS: [&str; 8] = [
 const WITH_APPROVAL: &str = "\
     accept-data-loss accept-fewer-replicas accept-loss allow-clients allow-last allow-old-backup \
     allow-rack-change also-dead assume-stopped from-snapshot ignore-check no-repair-first \
-    other-ring";
+    other-ring allow-counters ignore-names";
 
 /// The arguments that one operator may give alone.
 const WITHOUT_APPROVAL: &str = "\
@@ -45,7 +45,9 @@ const WITHOUT_APPROVAL: &str = "\
     segments service set settle sha256 skip-corrupted skip-jvm-check skip-twcs soak-time source-dc \
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \
     stream table tag tarball tarball-url to tool transfers ttl unset upload validate wait-timeout \
-    as roll-back snapshot whole wipe";
+    as roll-back snapshot whole wipe \
+    above attribute bean below ca cert dc factor format ignore issue min-requests min-rise \
+    password-from repair-interval require-clients setting waive warn-before watch-clients window";
 
 /// Returns the arguments of all bundled commands and scripts.
 fn bundled_arguments() -> Vec<Argument> {
@@ -90,9 +92,10 @@ fn every_argument_is_classified_for_approvals() {
 #[test]
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
-                 as bandwidth cassandra-version days except exclude-table finish from heap in-dc \
-                 intensity keep-tags keyspace-name label node only-dc only-rack parallelism rack \
-                 reason seed segment-size snapshot source-dc sstable storage-mode table tag to ttl";
+                 as bandwidth cassandra-version days dc except exclude-table finish from heap \
+                 ignore in-dc intensity keep-tags keyspace-name label node only-dc only-rack \
+                 parallelism rack reason seed segment-size setting snapshot source-dc sstable \
+                 storage-mode table tag to ttl waive";
     assert_eq!(open_to("reboot"), names);
     assert_eq!(open_to("shop.orders"), names);
     assert_eq!(open_to("2001:db8::1"), names);
@@ -101,9 +104,9 @@ fn only_reviewed_arguments_take_a_word() {
         let added = open.split(' ').filter(|name| !names.split(' ').any(|it| it == *name));
         Vec::from_iter(added).join(" ")
     };
-    assert_eq!(added_by("4"), "jobs new-machines");
+    assert_eq!(added_by("4"), "factor jobs new-machines");
     assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "new-machines reason");
-    assert_eq!(open_to("shop=2"), "reason replication");
+    assert_eq!(open_to("shop=2"), "factor reason replication");
     for value in ["3 dc=$(a)", "3 zones=../a", "3 ssh=a", "a;b=2"] {
         assert_eq!(open_to(value), "reason", "{value}");
     }

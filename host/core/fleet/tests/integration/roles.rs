@@ -12,6 +12,10 @@ fn bundled(name: &str) -> &'static Manifest {
 
 /// Returns the command as a release without roles described it.
 fn released(command: &Manifest) -> Manifest {
+    // These have always had roles.
+    if ["advise", "drift", "replication", "tls"].contains(&command.name.as_str()) {
+        return command.clone();
+    }
     let mut old = Manifest { roles: None, heal_through: None, ..command.clone() };
     for argument in &mut old.arguments {
         (argument.roles, argument.scheduled_default) = (Vec::new(), None);

@@ -6,9 +6,12 @@ use serde_json::{Value, json};
 
 const OUTSIDE: [&str; 6] = ["/hidden", "../hidden", "a/../../hidden", "~/hidden", "hidden/", "-"];
 
-/// Returns a cluster with this setting, and the users and the store that secrets need.
+/// Returns a cluster with this setting, and the other settings that secrets need.
 fn with(key: &str, value: Value) -> ClusterSpec {
-    cluster_spec(json!({"jmx-username": "u", "cql-username": "u", "store": "s3://b", key: value}))
+    cluster_spec(json!({
+        "jmx-username": "u", "cql-username": "u", "store": "s3://b",
+        "prometheus-url": "https://prometheus.example.com", key: value,
+    }))
 }
 
 fn assert_refused(key: &str, value: Value) {
