@@ -32,10 +32,13 @@ const ALLOWED: &[(&str, &str)] = &[
     ("core/views/src/failure_advice.rs", "delete-machines"),
     // The same words with other meanings.
     ("adapters/catalog/src/clusters/description_tables.rs", "name"),
+    ("adapters/cql/src/system_table_queries.rs", "replication"),
     ("adapters/wasm/src/action_permissions/nodetool_arguments.rs", "snapshot"),
     ("adapters/wasm/src/import_capabilities.rs", "backups"),
     ("core/ports/src/files.rs", "backup"),
+    ("core/ring/src/parse/cqlsh_keyspaces.rs", "replication"),
     ("core/schedule/src/gauge.rs", "no-repair"),
+    ("core/views/src/topology.rs", "replication"),
     ("engine/src/prepare/launch_request.rs", "reboot restart"),
     ("engine/src/prepare/strategy_facts.rs", "seeds"),
     ("runner/src/host_calls/action_impact.rs", "assassinate decommission"),
