@@ -21,7 +21,8 @@ class Sudoers(NamedTuple):
 
 
 def from_manual(name: str) -> Sudoers:
-    found = re.search(rf"^\*\*{name}\*\*.*?^```sudoers\n(.*?)^```", MANUAL.read_text(), re.MULTILINE | re.DOTALL)
+    pattern = rf"^The file \*\*{name}\*\*.*?^```sudoers\n(.*?)^```"
+    found = re.search(pattern, MANUAL.read_text(), re.MULTILINE | re.DOTALL)
     assert found, f"{MANUAL} has no sudoers file named {name}"
     return Sudoers(name, found[1])
 
