@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 from events import JSON
 from oracle import KEYSPACE, ROWS
@@ -42,6 +43,12 @@ def stress_loses_no_request(bed: Testbed) -> None:
     bed.look("stress", "--remove")
 
 
+def metric_shows_the_load_of_each_node(bed: Testbed) -> None:
+    bean = "type=Storage,name=Load"
+    shown = bed.look("metric", bean, "--attribute", "Count").stdout
+    assert all(re.search(rf"{node} +{bean} +[1-9]", shown) for node in bed.nodes), shown
+
+
 def run_and_status_print_for_each_node(bed: Testbed) -> None:
     bed.perform("run", "--command", "hostname; id -un", "--impact", "none")
     for node in bed.nodes:
@@ -58,5 +65,6 @@ TESTS = (
     Test(health_and_doctor_find_nothing, SERVICE, ("health", "doctor")),
     Test(cql_counts_the_rows, SERVICE, ("cql",)),
     Test(stress_loses_no_request, SERVICE, ("stress",)),
+    Test(metric_shows_the_load_of_each_node, SERVICE, ("metric",)),
     Test(run_and_status_print_for_each_node, SERVICE, ("run", "status")),
 )

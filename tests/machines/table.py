@@ -13,9 +13,15 @@ TABLE = re.compile(r"^\| command \| sudoers \|.*\n(?:\|.*\n)+", re.MULTILINE)
 
 PASSED, FAILED, NOT_RUN = "yes", "**fails**", "-"
 
-# `tests/lifecycle` and `tests/ledger` run these on real nodes; `add-dc` and `remove-dc` only as
-# the two halves of `move-dc`.
-TESTED_ELSEWHERE = {"add-dc", "create", "delete", "move-dc", "remove-dc", "restore-cluster"}
+# Other suites run these on real nodes.
+TESTED_ELSEWHERE = {
+    # `tests/lifecycle` and `tests/ledger`; `add-dc` and `remove-dc` only within `move-dc`.
+    "add-dc", "create", "delete", "move-dc", "remove-dc", "restore-cluster",
+    # `tests/ledger`.
+    "no-slowdown", "replication", "tls",
+    # `tests/cassandra`.
+    "advise", "drift", "list-snapshots", "node-start", "node-stop",
+}
 
 # The text of each cell, by command and release line.
 Cells = dict[tuple[str, str], str]
