@@ -20,6 +20,7 @@ IS_PAUSED = 4
 # A command in backticks, or after a colon at the end of a line.
 COMMAND = re.compile(r"`(quorate [^`]+)`|: +(quorate [^`]+)$")
 READING_VERBS = ("show", "logs", "explain", "watch", "jobs", "topology", "health", "doctor", "backups")
+READING_NODE_VERBS = (["node", "show"], ["node", "log"])
 EVENT = re.compile(r"\S*\d\d:\d\d:\d\d")
 TIMES = re.compile(r"\d\d:\d\d:\d\d|[\d.]+ ?[hms]")
 
@@ -33,7 +34,7 @@ def closing_lines(lines: Sequence[str]) -> list[str]:
 def advised_commands(lines: Sequence[str]) -> list[list[str]]:
     """Returns the arguments of each printed command that changes something."""
     commands = (shlex.split(match[1] or match[2])[1:] for line in lines for match in COMMAND.finditer(line))
-    return [words for words in commands if words[0] not in READING_VERBS]
+    return [words for words in commands if words[0] not in READING_VERBS and words[:2] not in READING_NODE_VERBS]
 
 
 class Console(Quorate):

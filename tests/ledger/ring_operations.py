@@ -39,6 +39,7 @@ class Joining(Operation):
 class Grow(Joining):
     sizes = (3,)
     moments = (Moment.ANNOUNCE, Moment.STREAM, Moment.SESSION_END)
+    has_read_logs_again = False
 
     def prepare(self) -> list[str]:
         return ["grow", *self.add_hosts(1), "--settle", "0s"]
@@ -46,7 +47,14 @@ class Grow(Joining):
     def on_failure(self, run: Running, words: list[str]) -> list[str] | None:
         if not (advice := run.matching("add the host again")):
             return None
-        for command in advised_commands(advice[:1]):
+        commands = advised_commands(advice[:1])
+        # If a member's log gave no answer, the advice is a retry, and the other steps only if that fails too.
+        if commands[0][0] == "continue":
+            retry = commands.pop(0)
+            if not self.has_read_logs_again:
+                self.has_read_logs_again = True
+                return retry
+        for command in commands:
             self.bed.console.finish(command)
         return words
 
