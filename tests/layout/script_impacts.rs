@@ -18,12 +18,11 @@ const DECLARATIONS: [&str; 3] =
     ["# C* impact: none", "# C* impact: load", "# quorate: emergency stop"];
 
 /// The calls of `Node::script` without a declaration of their own, with one entry for each call.
-const UNDECLARED_CALLS: [(&str, &str); 13] = [
+const UNDECLARED_CALLS: [(&str, &str); 12] = [
     ("commands/backups/src/drill.rs", "runs a script of another crate, which declares"),
     ("commands/reboot/src/machine.rs", "reboots; its other uses add their own declaration"),
     ("commands/run/src/logic.rs", "runs the operator's script"),
     ("commands/run/src/logic.rs", "runs the operator's script with an interpreter"),
-    ("commands/tls/src/site.rs", "runs a script of another crate, which declares"),
     ("commands/upgrade/src/record.rs", "passes on the texts of its callers, which declare"),
     ("lib/bootstrap/src/join.rs", "exists only to wait for the topology check"),
     ("lib/datacenter/src/record.rs", "reads the record that decides a change of the ring"),

@@ -90,7 +90,9 @@ pub(crate) struct OrderArgs {
     /// Address of Prometheus, for --health-check
     #[arg(long, help_heading = "Health checks", value_name = "URL")]
     pub(crate) prometheus_url: Option<String>,
-    /// Its USER:PASSWORD or bearer token: file:PATH, env:NAME or exec:COMMAND
+    /// Source of the login for Prometheus: file:PATH, env:NAME or exec:COMMAND
+    ///
+    /// The login is USER:PASSWORD, or a bearer token.
     #[arg(long, help_heading = "Health checks", value_name = "SOURCE", value_parser = SecretReferenceParser)]
     pub(crate) prometheus_login_from: Option<SecretReference>,
     /// Turn off one of the command's or the cluster's health checks

@@ -4,10 +4,8 @@ use crate::{
     table_rules::{UNCHECKED_KEYSPACES, local_query},
     verdicts::{Verdicts, shell_word},
 };
-use quorate_sdk::{
-    Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, NodeFacts,
-    cql::{quote_name, quote_string},
-};
+use quorate_datacenter::replication::{AUTH, Replication};
+use quorate_sdk::{Cql, CqlLogin, CqlOptions, DEFAULT_PASSWORD, NodeFacts, cql::quote_name};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +16,6 @@ pub(crate) const TABLES: &str = "SELECT keyspace_name, table_name, gc_grace_seco
 pub(crate) const DEFAULT_ROLE: &str =
     "SELECT can_login FROM system_auth.roles WHERE role = 'cassandra'";
 pub(crate) const PING: &str = "SELECT release_version FROM system.local";
-const AUTH: &str = "system_auth";
 /// The fewest replicas with which a quorum survives the loss of one.
 const SAFE_FACTOR: usize = 3;
 
@@ -140,37 +137,39 @@ impl Keyspace {
         format!("{}{}", if self.is_simple { "SimpleStrategy, " } else { "" }, factors.join(", "))
     }
 
-    /// Returns the statement for a change that `replication set` refuses.
+    /// Returns this keyspace with `NetworkTopologyStrategy` and the given factors.
+    fn with_factors<'a>(&self, factors: impl Iterator<Item = (&'a str, usize)>) -> Replication {
+        let simple = Replication {
+            keyspace: self.name.clone(),
+            class: "SimpleStrategy".into(),
+            options: BTreeMap::new(),
+            durable_writes: self.has_durable_writes,
+        };
+        factors.fold(simple, |all, (center, factor)| all.with(center, factor))
+    }
+
+    /// Returns the command for a change that `replication set` refuses.
     fn alter<'a>(&self, factors: impl Iterator<Item = (&'a str, usize)>) -> String {
-        let factors = factors.map(|(name, factor)| format!(", {}: {factor}", quote_string(name)));
-        let statement = format!(
-            "ALTER KEYSPACE {} WITH replication = {{'class': 'NetworkTopologyStrategy'{}}}",
-            quote_name(&self.name),
-            String::from_iter(factors)
-        );
-        format!("`quorate cql {}`", shell_word(&statement))
+        cql_command(&self.with_factors(factors).statement())
     }
 
     /// Returns the fix for a `SimpleStrategy` whose conversion moves replicas.
     fn convert(&self, centers: &DataCenters<'_>) -> String {
         let factor = self.factors.values().copied().max().unwrap_or(1);
         let factors = centers.iter().map(|(name, center)| (*name, center.nodes.min(factor)));
-        let (name, alter) = (&self.name, self.alter(factors));
-        let risk = match name == AUTH {
-            true => "logins can fail, and no node may start,",
-            false => "reads can miss rows",
-        };
-        format!(
-            "replicas move, so take a backup, check the free space and pause the writes. Then run \
-             `quorate repair --table {name}`, `quorate cleanup --table {name}`, {alter} and the \
-             repair again; {risk} until it ends"
-        )
+        let converted = self.with_factors(factors);
+        let steps = converted.conversion_steps(&cql_command(&converted.statement()));
+        format!("replicas move, so {steps}")
     }
 
     fn fix(&self, factor: usize, center: Option<&str>) -> String {
         let center = center.map(|name| format!(" --dc {}", shell_word(name))).unwrap_or_default();
         format!("`quorate replication set --factor {}={factor}{center}`", self.name)
     }
+}
+
+fn cql_command(statement: &str) -> String {
+    format!("`quorate cql {}`", shell_word(statement))
 }
 
 fn place(center: Option<&str>) -> String {
@@ -299,7 +298,7 @@ fn check_durable_writes(keyspace: &Keyspace, verdicts: &mut Verdicts) {
             name,
             format!("{name} bypasses the commit log, so a crash loses its latest writes"),
             "durable_writes = false",
-            format!("`quorate cql {}`", shell_word(&statement)),
+            cql_command(&statement),
         );
     }
 }
@@ -360,7 +359,7 @@ fn check_gc_grace(
                     "{name} drops tombstones before the next repair, so deleted rows can return"
                 ),
                 format!("gc_grace_seconds {grace}, repair interval {interval} s"),
-                format!("`quorate cql {}`", shell_word(&statement)),
+                cql_command(&statement),
             );
         }
     }

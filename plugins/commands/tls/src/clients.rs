@@ -21,7 +21,7 @@ pub(crate) fn find_change_of_ca<H: Host + Results>(node: &Node<H>) -> Result<Out
 /// Fails as soon as a client is connected without TLS.
 pub(crate) fn watch<H: Host + Cql>(node: &Node<H>, options: &Options) -> Result<Outcome, Failure> {
     let pause_ms = PAUSE_MS.max(options.watch_ms / MAX_LOOKS);
-    node.progress("looking for plain clients");
+    node.progress("looking for clients without TLS");
     for look in 0..=options.watch_ms / pause_ms {
         node.sleep_ms(if look == 0 { 0 } else { pause_ms });
         let rows = node.host().query(PLAIN_CLIENTS, &CqlOptions::default())?.rows;

@@ -1,5 +1,5 @@
 //! A node's uses of TLS, as its cassandra.yaml configures them.
-use quorate_confedit::{Refusal, Yaml};
+use quorate_confedit::{Refusal, Yaml, is_true};
 use quorate_lifecycle::Line;
 use serde::{Deserialize, Serialize};
 
@@ -80,11 +80,6 @@ pub(crate) struct Endpoint {
     pub(crate) drops_old_ca: bool,
 }
 
-/// Returns a switch as SnakeYAML reads it.
-fn switch(text: Option<&str>) -> Option<bool> {
-    text.map(|text| ["true", "yes", "on"].contains(&text.to_lowercase().as_str()))
-}
-
 /// Returns the name of the class of `ssl_context_factory`, and whether the key is inline.
 fn factory(yaml: &Yaml, section: &str) -> Result<(String, bool), Refusal> {
     let line = yaml.one_line(&format!("{section}.ssl_context_factory"))?.unwrap_or_default();
@@ -121,10 +116,10 @@ impl Endpoint {
     fn read(kind: Kind, yaml: &Yaml, line: Line, address: &str) -> Result<Self, Refusal> {
         let (section, is_client) = (kind.section(), kind == Kind::Client);
         let own = |key: &str| yaml.scalar(&format!("{section}.{key}"));
-        let optional = switch(own("optional")?);
+        let optional = own("optional")?.map(is_true);
         let is_optional = optional == Some(true) || is_client && has_plain_client_port(yaml)?;
         let mode = match is_client {
-            true if switch(own("enabled")?) == Some(true) => "all",
+            true if own("enabled")?.is_some_and(is_true) => "all",
             true => "none",
             false => own("internode_encryption")?.unwrap_or("none"),
         };
@@ -152,9 +147,8 @@ impl Endpoint {
             Some("0.0.0.0" | "::") => "localhost",
             host => host.unwrap_or(address),
         };
-        let requires_client_auth = switch(own("require_client_auth")?) == Some(true);
-        let checks_names =
-            !is_client && switch(own("require_endpoint_verification")?) == Some(true);
+        let requires_client_auth = own("require_client_auth")?.is_some_and(is_true);
+        let checks_names = !is_client && own("require_endpoint_verification")?.is_some_and(is_true);
         let keystore = own("keystore")?.unwrap_or("conf/.keystore");
         Ok(Self {
             kind,

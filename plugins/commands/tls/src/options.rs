@@ -79,13 +79,17 @@ pub fn manifest() -> Manifest {
             needs_approval: true,
             ..argument("ignore-names", Flag, "Accept a certificate that does not name its node")
         },
-        argument("require-clients", Flag, "With enable: refuse plain clients, once none is left"),
+        argument(
+            "require-clients",
+            Flag,
+            "With enable: refuse clients without TLS, once none is left",
+        ),
         Argument {
             default: Some("2m".into()),
             ..argument(
                 "watch-clients",
                 Duration,
-                "How long --require-clients looks for plain clients",
+                "How long --require-clients looks for clients without TLS",
             )
         },
         Argument {

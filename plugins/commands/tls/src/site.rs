@@ -6,7 +6,7 @@ use crate::{
 };
 use quorate_confedit::{Refusal, Yaml};
 use quorate_lifecycle::{Paths, Release};
-use quorate_sdk::{Args, Failure, FileFacts, Files, Host, Node, OnLost, Results, Script};
+use quorate_sdk::{Args, Failure, FileFacts, Files, Host, Node, Results, Script};
 
 /// The code of a failure on a node that has TLS, but whose stores cannot be found.
 pub(crate) const HIDDEN_STORE: &str = "hidden-store";
@@ -81,13 +81,11 @@ fn working_directory<H: Host + Script + Results>(
     node: &Node<H>,
     paths: &Paths,
 ) -> Result<Option<String>, Failure> {
-    let call = node.script(Paths::SCRIPT, ["working-directory", &paths.conf_dir]);
-    let call = call.titled("finding the stores").internal().on_lost(OnLost::Again);
-    let printed = call.check()?.stdout.text()?;
-    match printed.trim_end() {
-        found if found.starts_with('/') => Ok(Some(found.trim_end_matches('/').into())),
-        _ if FIRST_STAGES.contains(&node.context().stage.as_str()) => Ok(None),
-        _ => Ok(Prepared::of(node)?.working_directory),
+    match paths.working_directory(node)? {
+        None if !FIRST_STAGES.contains(&node.context().stage.as_str()) => {
+            Ok(Prepared::of(node)?.working_directory)
+        }
+        found => Ok(found),
     }
 }
 

@@ -107,14 +107,11 @@ fn per_data_center(keyspace: &Replication, factor: usize, members: &[&NodeFacts]
 }
 
 fn conversion_steps(keyspace: &Replication, factor: usize, members: &[&NodeFacts]) -> String {
-    let statement = per_data_center(keyspace, factor, members).statement();
+    let converted = per_data_center(keyspace, factor, members);
+    let alter = format!("`{}`", converted.statement());
     match keyspace.simple_factor() == Some(factor) && keeps_placement(factor, members) {
-        true => format!("Run `{statement}`, which moves no data"),
-        false => format!(
-            "Replicas move, so pause the writes and run `quorate repair --table {}`. Run \
-             `{statement}`, then at once that repair again. Reads can miss rows until it ends",
-            keyspace.keyspace
-        ),
+        true => format!("Run {alter}, which moves no data"),
+        false => format!("Replicas move, so {}", converted.conversion_steps(&alter)),
     }
 }
 

@@ -90,6 +90,21 @@ impl Replication {
         }
         format!("ALTER KEYSPACE {} WITH replication = {{{map}}}", quote_name(&self.keyspace))
     }
+
+    /// Describes the steps of a change of strategy that moves replicas. `alter` is the text for
+    /// the step that sets this replication. The cleanup keeps deleted rows from returning.
+    pub fn conversion_steps(&self, alter: &str) -> String {
+        let name = &self.keyspace;
+        let risk = match name == AUTH {
+            true => "logins can fail, and no node may start,",
+            false => "reads can miss rows",
+        };
+        format!(
+            "take a backup, check the free space and pause the writes. Then run `quorate repair \
+             --table {name}`, `quorate cleanup --table {name}`, {alter} and the repair again; \
+             {risk} until it ends"
+        )
+    }
 }
 
 /// Reads all keyspaces except each node's local ones, ordered by name.

@@ -200,6 +200,21 @@ impl Paths {
         DirectorySettings::parse(&self.read_yaml(node)?.0, self)
     }
 
+    /// Returns the directory from which the running Cassandra resolves relative paths, without a
+    /// final slash. Returns `None` if this login sees no such process.
+    ///
+    /// # Errors
+    /// The node can't be reached.
+    pub fn working_directory<H: Host + Script>(
+        &self,
+        node: &Node<H>,
+    ) -> Result<Option<String>, Failure> {
+        let words = ["working-directory", &self.conf_dir];
+        let output = look(node, "finding Cassandra's working directory", words)?;
+        let line = output.lines().last().filter(|line| line.starts_with('/'));
+        Ok(line.map(|line| line.trim_end_matches('/').to_owned()))
+    }
+
     /// Finds a directory among others as the node's kernel resolves them: through links, `..` and
     /// bind mounts. Returns `None` if it is none of them.
     ///

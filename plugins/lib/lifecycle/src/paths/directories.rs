@@ -1,5 +1,5 @@
 //! The directories that a cassandra.yaml names, with the defaults of Cassandra.
-use super::{Paths, look};
+use super::Paths;
 use quorate_confedit::{Yaml, is_false};
 use quorate_sdk::{Failure, Host, Node, Script};
 
@@ -45,10 +45,7 @@ impl DirectorySettings {
         let others = [LOCAL_SYSTEM_DATA, COMMITLOG, HINTS, SAVED_CACHES];
         let others = others.iter().filter_map(|key| self.yaml.scalar(key).ok().flatten());
         if data.into_iter().chain(others).any(|path| !path.starts_with('/')) {
-            let words = ["working-directory", &self.paths.conf_dir];
-            let output = look(node, "finding Cassandra's working directory", words)?;
-            let line = output.lines().last().filter(|line| line.starts_with('/'));
-            self.working_directory = line.map(|line| line.trim_end_matches('/').to_owned());
+            self.working_directory = self.paths.working_directory(node)?;
         }
         Ok(self)
     }
