@@ -4,12 +4,15 @@ use crate::{
     verdicts::Verdicts, waivers::Waivers,
 };
 use quorate_drift::Configuration;
+use quorate_lifecycle::ScriptReport;
 use quorate_sdk::{Args, Cql, Failure, Host, Node, PeerFiles, PeerScript};
 use serde::{Deserialize, Serialize};
 
 /// The host's limit for a value, less the room for a note that faults are missing.
 const MAX_VALUE_BYTES: usize = (8 << 10) - 600;
 const MAX_SEEDS: usize = 30;
+/// A reading of the clock with more doubt than this is repeated.
+const PRECISE_CLOCK_MS: i64 = 5000;
 
 /// The value of a node's run.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -43,7 +46,7 @@ pub(crate) fn check<H: Host + PeerScript + PeerFiles + Cql>(
     setting_rules::check(&found, node.facts(), verdicts);
     machine_rules::check(node, &found, verdicts);
     table_rules::check(node.host(), &found, verdicts);
-    result.clock_ahead_ms = clock_ahead_ms(&found);
+    result.clock_ahead_ms = read_clock(node, &found);
     if result.clock_ahead_ms.is_none() {
         verdicts.skip(&[Rule::Clock], "date prints no time");
     }
@@ -63,14 +66,29 @@ pub(crate) fn check<H: Host + PeerScript + PeerFiles + Cql>(
     Ok(result)
 }
 
+/// Reads the clock a second time if the first script was slow, as when it has waited for its
+/// connection. If that fails, the first reading stands.
+fn read_clock<H: Host + PeerScript>(node: &Node<H>, found: &Configuration) -> Option<(i64, i64)> {
+    let first = clock_ahead_ms(&found.report, found.script_ms)?;
+    let doubt_ms = |(least, most): &(i64, i64)| most - least;
+    if doubt_ms(&first) <= PRECISE_CLOCK_MS {
+        return Some(first);
+    }
+    let before_ms = node.host().now_ms();
+    let call = node.peer_script(&node.facts().key, "date '+clock %s.%N'", [""; 0]);
+    let output = call.titled("reading the clock").check().and_then(|it| it.stdout.text()).ok();
+    let script_ms = (before_ms, node.host().now_ms());
+    let second = output.and_then(|text| clock_ahead_ms(&ScriptReport(text), script_ms));
+    second.into_iter().chain([first]).min_by_key(doubt_ms)
+}
+
 /// The node has read its clock at some time during the script.
-fn clock_ahead_ms(found: &Configuration) -> Option<(i64, i64)> {
-    let (seconds, fraction) = found.report.last_value("clock")?.split_once('.')?;
+fn clock_ahead_ms(report: &ScriptReport, (before, after): (u64, u64)) -> Option<(i64, i64)> {
+    let (seconds, fraction) = report.last_value("clock")?.split_once('.')?;
     let second_ms = seconds.parse::<i64>().ok()?.checked_mul(1000)?;
     // BusyBox may print no nanoseconds.
     let nanoseconds = fraction.parse::<i64>().ok().filter(|_| fraction.len() == 9);
     let (least, most) = nanoseconds.map_or((0, 1000), |it| (it / 1_000_000, it / 1_000_000));
-    let (before, after) = found.script_ms;
     Some((second_ms + least - after.cast_signed(), second_ms + most - before.cast_signed()))
 }
 

@@ -37,6 +37,9 @@ set_key() { echo "$1" >>conf/cassandra.yaml; }
 /// Hides the disks of the machine that runs the test. BusyBox would prefer its own df to a program.
 const DF: &str = r#"df() { echo Filesystem Capacity; cat "$QUORATE_TEST_PROC/../df"; }"#;
 
+/// The first script seems to take this long on a machine with the file `slow`.
+const SLOW_MS: u64 = 600_000;
+
 struct Machine {
     root: tempfile::TempDir,
     /// The beginning of the one statement that has rows, and those rows.
@@ -49,7 +52,9 @@ impl Host for Machine {
     fn progress(&self, _: &str, _: u64, _: u64) {}
     fn sleep_ms(&self, _: u64) {}
     fn now_ms(&self) -> u64 {
-        SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64
+        let is_early = self.scripts.get() == 0 && self.root.path().join("slow").exists();
+        let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
+        now_ms - if is_early { SLOW_MS } else { 0 }
     }
     fn random(&self) -> u64 {
         0
@@ -164,6 +169,13 @@ fn wrong_clock_is_measured() {
         r#"printf '#!/bin/sh\nexec /bin/date -d "1 hour" "$@"' >bin/date; chmod +x bin/date"#;
     let (least, most) = check_machine(date, no_rows(), false).0.clock_ahead_ms.unwrap();
     assert!((least..=most).contains(&3_600_000), "{least} to {most}");
+}
+
+#[test]
+fn clock_is_read_again_after_a_slow_script() {
+    let (result, scripts) = check_machine("touch slow", no_rows(), false);
+    let (least, most) = result.clock_ahead_ms.unwrap();
+    assert!(scripts == 2 && most - least < SLOW_MS.cast_signed(), "{scripts}: {least} to {most}");
 }
 
 #[test]
