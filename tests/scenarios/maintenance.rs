@@ -122,6 +122,8 @@ async fn node_that_starts_at_boot_still_counts_as_down() {
     let mut job = RunningCli::new(env.spawn_job("run", &["--command", "true"]));
     job.wait_for_line_with_all(&["waiting", "is in maintenance"]).await;
     age_marks(&env);
+    let gated = "node-start --node @2 --gate no-slowdown --dry-run";
+    env.expect_line(gated, 0, "@2 is down, so health checks such as no-slowdown do not").await;
     env.expect_line("node-start --node @2", 0, "if it was down longer than the hint").await;
     job.finish().await.code(0);
     env.shutdown().await;

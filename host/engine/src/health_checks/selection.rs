@@ -107,6 +107,17 @@ impl JobChecks {
     }
 }
 
+/// Warns that the checks which the request names do not hold the work on a down node.
+pub(crate) fn exemption_warning(spec: &Spec, job: &JobDefinition) -> Option<String> {
+    let JobDefinition { topology, policy, targets, hosts, .. } = job;
+    let name = spec.checks.explicit_names().next()?;
+    let dead = policy.stages.iter().filter_map(|stage| stage.change.as_ref()?.dead);
+    let members = targets.iter().copied().filter(|id| !topology.new_hosts.contains(id));
+    let down = dead.chain(members).find(|id| !topology.node(*id).status.is_up_normal())?;
+    let node = &hosts[down.index()].key;
+    Some(format!("{node} is down, so health checks such as {name} do not hold the work on it"))
+}
+
 async fn load(
     session: &Session,
     cluster: Option<&NamedCluster>,

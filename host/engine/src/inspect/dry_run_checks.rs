@@ -71,8 +71,10 @@ pub(super) async fn check_job(
     {
         report.problems.push(CheckRemark::of_job(error));
     }
-    if report.is_fine() {
-        try_health_checks(session, request, access, prepared, &mut report).await;
+    if report.is_fine()
+        && let Err(error) = try_health_checks(session, request, access, prepared, &mut report).await
+    {
+        report.problems.push(CheckRemark::of_job(error));
     }
     let job = &prepared.created;
     if report.is_fine() && job.command.roles().argument(ArgumentRole::Keyspaces).is_some() {
@@ -103,13 +105,11 @@ async fn try_health_checks(
     access: &ClusterAccess,
     PreparedJob { created, variables, .. }: &PreparedJob,
     report: &mut DryRunReport,
-) {
+) -> Result<(), EngineError> {
     let runner = CheckRunner::new(session, request.checks.clone(), access);
-    let Some(checks) = runner.for_job(created, variables) else { return };
-    let Ok(job) = Job::new(created.topology.clone(), &created.targets, created.policy.clone())
-    else {
-        return;
-    };
+    let Some(checks) = runner.for_job(created, variables) else { return Ok(()) };
+    let job = Job::new(created.topology.clone(), &created.targets, created.policy.clone())
+        .map_err(EngineError::not_started)?;
     let subject = CheckRequest {
         topology: job.topology().clone(),
         hosts: created.hosts.clone(),
@@ -132,6 +132,7 @@ async fn try_health_checks(
             }
         }
     }
+    Ok(())
 }
 
 /// Says whether the plan has blocked nodes. Stages count up to the first with an impact, which may

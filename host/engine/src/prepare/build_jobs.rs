@@ -4,6 +4,7 @@ use crate::{
     EngineError, EngineErrorKind, Session,
     access::open_adapters::ClusterAccess,
     execute::notifier_setup,
+    health_checks::selection::exemption_warning,
     hosts::new_host_list::planned_machines,
     hosts::reverse_dns::use_dns_names,
     machines::check_provider,
@@ -300,6 +301,7 @@ async fn prepare_job(
         request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
     created.policy.checks = request.checks.names();
     warnings.extend(request.checks.check_usable(&created)?);
+    warnings.extend(exemption_warning(&request.spec, &created));
     check_own_nodes(&request.spec, &created)?;
     warnings.extend(marked.check(&created, now)?);
     marked.note_long_maintenance(&mut created, now);
