@@ -266,8 +266,22 @@ pub(crate) fn with_fix(topology: &Topology, finding: &str) -> String {
     if finding != SYSTEM_AUTH_WARNING {
         return finding.to_owned();
     }
-    let fix = system_auth_fix(topology);
-    format!("system_auth has too few replicas: logins may fail while a node is down. {fix}")
+    let keyspace = topology.keyspaces.iter().find(|ks| ks.name.as_str() == "system_auth");
+    let simple_factor = match keyspace.map(|keyspace| &keyspace.replication) {
+        Some(Replication::Simple(factor)) => factor.total,
+        _ => 0,
+    };
+    let (cause, fix) = match (simple_factor, nodes_per_dc(topology).len()) {
+        (2.., 2..) => {
+            ("uses SimpleStrategy", "`quorate advise` prints the steps to convert it".into())
+        }
+        (3.., _) => (
+            "uses SimpleStrategy, so the quorum check leaves it out",
+            "To include it, add --keep system_auth=QUORUM".into(),
+        ),
+        _ => ("has too few replicas", system_auth_fix(topology)),
+    };
+    format!("system_auth {cause}: logins may fail while a node is down. {fix}")
 }
 
 /// Describes how to give `system_auth` three replicas in each data center, or one on each node.
@@ -276,19 +290,8 @@ fn system_auth_fix(topology: &Topology) -> String {
     if not_up_finding(topology).is_some() {
         return "Raise its replication factor once all nodes are up".into();
     }
-    let keyspace = topology.keyspaces.iter().find(|ks| ks.name.as_str() == "system_auth");
     let sizes = nodes_per_dc(topology);
-    let wanted = || sizes.iter().map(|(dc, nodes)| (dc.as_str(), nodes.min(&3)));
-    // The command keeps such a SimpleStrategy if a conversion would move replicas.
-    if keyspace.is_some_and(|ks| matches!(&ks.replication, Replication::Simple(rf) if rf.total > 1))
-    {
-        let entry = |(dc, factor): (&str, _)| format!("'{}': {factor}", dc.replace('\'', "''"));
-        return format!(
-            "To fix it, run ALTER KEYSPACE system_auth WITH replication = {{'class': \
-             'NetworkTopologyStrategy', {}}}; then repair system_auth",
-            Vec::from_iter(wanted().map(entry)).join(", ")
-        );
-    }
+    let wanted = sizes.iter().map(|(dc, nodes)| (dc.as_str(), nodes.min(&3)));
     let command = |(dc, factor): (&str, _)| {
         let is_word = dc.chars().all(|char| char.is_ascii_alphanumeric() || "_-.".contains(char));
         let place = match sizes.len() {
@@ -298,7 +301,7 @@ fn system_auth_fix(topology: &Topology) -> String {
         };
         format!("`quorate replication set --factor system_auth={factor}{place}`")
     };
-    format!("To fix it, run {}", Vec::from_iter(wanted().map(command)).join(", then "))
+    format!("To fix it, run {}", Vec::from_iter(wanted.map(command)).join(", then "))
 }
 
 fn simple_strategy_finding(topology: &Topology, policy: &Policy) -> Option<String> {

@@ -254,6 +254,15 @@ fn reports_replication_status_and_schema_findings() {
     let fix = "run `quorate replication set --factor system_auth=3 --dc dc1`, then \
                `quorate replication set --factor system_auth=2 --dc 'it'\\''s'`";
     assert!(render(&quoted, &policy, |view| view.text()).contains(fix));
+    for (nodes, replication, fix) in [
+        ("dc1 r1 3", "simple 2", "--factor system_auth=3"),
+        ("dc1 r1 3", "simple 3", "--keep system_auth=QUORUM"),
+        ("dc1 r1 3, dc2 r1 3", "simple 2", "`quorate advise`"),
+    ] {
+        let topology = ClusterFixture::new(nodes).keyspace("system_auth", replication).topology();
+        let text = render(&topology, &policy, |view| view.text());
+        assert!(text.contains(fix) && !text.contains("ALTER"), "{text}");
+    }
 }
 
 #[test]
