@@ -55,6 +55,21 @@ fn after_word<'a>(text: &'a str, word: &str) -> Option<&'a str> {
     (rest.is_empty() || rest.starts_with(char::is_whitespace)).then(|| rest.trim_start())
 }
 
+/// Returns the first character outside quotes that only a shell would act on.
+fn shell_operator(line: &str) -> Option<char> {
+    let (mut quote, mut characters) = (None, line.chars());
+    while let Some(character) = characters.next() {
+        match (quote, character) {
+            (None | Some('"'), '\\') => _ = characters.next(),
+            (None, '\'' | '"') => quote = Some(character),
+            (None, '|' | '&' | ';' | '<' | '>' | '$' | '`') => return Some(character),
+            _ if quote == Some(character) => quote = None,
+            _ => {}
+        }
+    }
+    None
+}
+
 impl FromStr for HealthCheck {
     type Err = String;
 
@@ -80,6 +95,13 @@ impl FromStr for HealthCheck {
                     "expected a command of quorate after `=`; for a program on the nodes, write \
                      NAME=run -- PROGRAM"
                 })?;
+                // Otherwise the rest of a pipeline is ignored, and the check passes.
+                if let Some(operator) = shell_operator(line) {
+                    return Err(format!(
+                        "no shell reads the {operator} in this check; for a shell line, write \
+                         {name}=run --command 'LINE'"
+                    ));
+                }
                 CheckSource::Command { name: command, words: words.collect() }
             }
         };
@@ -215,6 +237,7 @@ mod tests {
         assert_eq!(check.source, CheckSource::Command { name: "run".into(), words });
         assert!(check.is_on_request && check.name == "disk");
         assert_eq!(check.to_string().parse(), Ok(check));
+        assert!(r#"a=run -- grep "it's \" |" \; 'x\' b"#.parse::<HealthCheck>().is_ok());
     }
 
     #[test]
@@ -226,6 +249,9 @@ mod tests {
             ("disk=on-request", "NAME=COMMAND"),
             ("disk=/usr/bin/check", "NAME=run -- PROGRAM"),
             ("disk=run 'a", "not closed"),
+            ("disk=run -- df|grep ok", "reads the |"),
+            ("disk=run -- test 'a' && false", "reads the &"),
+            ("disk=run -- test -n $A", "reads the $"),
             ("latency=run -- true", "built-in"),
             ("p99=prometheus up", "LIMIT"),
         ] {
