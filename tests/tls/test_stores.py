@@ -119,6 +119,12 @@ def test_common_forms_give_one_certificate(node):
     openssl(files, f"pkcs8 -topk8 -in {key} -passout pass:secret -out encrypted")
     openssl(files, f"x509 -in {pem} -outform der -out der")
     openssl(files, f"pkcs12 -export -inkey {key} -in {pem} -certfile {chain} -passout pass:secret -out p12")
+    openssl(files, f"pkey -in {key} -outform der -out der-key")
+    openssl(files, f"pkcs8 -topk8 -nocrypt -in {key} -outform der -out der-pkcs8")
+    openssl(files, "ec -in 127.0.0.2.key -outform der -out der-ec")
+    openssl(files, f"crl2pkcs7 -nocrl -certfile {pem} -certfile {chain} -out p7b")
+    openssl(files, "pkcs7 -in p7b -outform der -out der-p7b")
+    openssl(files, f"x509 -in {chain} -addtrust serverAuth -out trusted")
     bundle = "".join((files / name).read_text() for name in (chain, key, pem))
     (files / "windows").write_text(bundle, encoding="utf-16", newline="\r\n")
 
@@ -130,8 +136,9 @@ def test_common_forms_give_one_certificate(node):
         return node.prepare(node.ca, "secret", ignore_names=True)["certificate"]["id"]
 
     forms = [("rsa", pem, chain), ("encrypted", "der", chain), ("p12",), ("windows",)]
+    forms += [("der-key", "p7b"), ("der-pkcs8", "der-p7b"), ("trusted", key, pem)]
     assert len({prepare(*names) for names in forms}) == 1
-    assert prepare("ec", "127.0.0.2.pem", chain)
+    assert prepare("ec", "127.0.0.2.pem", chain) == prepare("der-ec", "127.0.0.2.pem", chain)
 
 
 def test_unfit_certificate_is_refused(node):

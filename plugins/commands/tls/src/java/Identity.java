@@ -52,14 +52,20 @@ final class Identity {
             certificates.addAll(pem.certificates);
             return;
         }
+        PrivateKey key = Pem.binaryKey(bytes);
+        if (key != null) {
+            keys.add(key);
+            return;
+        }
         try {
-            certificates.add(Pem.certificate(bytes));
+            certificates.addAll(Pem.certificates(bytes));
         } catch (CertificateException noCertificate) {
             Store store;
             try {
                 store = Store.parse(bytes, bytes[0] == 0x30 ? "PKCS12" : "JKS", password == null ? new char[0] : password);
             } catch (Refusal refusal) {
-                throw new Refusal("it is not PEM, and " + refusal.getMessage() + (password == null ? "; a store needs --password-from" : ""));
+                if (password == null) throw new Refusal("it is neither PEM nor DER; if it is a store, give its password with --password-from");
+                throw new Refusal("it is neither PEM nor DER, and " + refusal.getMessage());
             }
             certificates.addAll(store.anchors());
             for (String alias : store.keyAliases()) {

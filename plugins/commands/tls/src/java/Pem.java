@@ -6,6 +6,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.SecureRandom;
+import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
 import java.security.cert.X509Certificate;
 import java.security.spec.InvalidKeySpecException;
@@ -52,7 +53,9 @@ final class Pem {
                 throw new Refusal("the key has OpenSSL's old encryption; convert it with `openssl pkcs8 -topk8`");
             }
             byte[] der = Base64.getMimeDecoder().decode(block.group(2));
-            if (label.equals("CERTIFICATE")) certificates.add(certificate(der));
+            // Cassandra also reads the labels TRUSTED CERTIFICATE and X509 CERTIFICATE.
+            if (label.endsWith("CERTIFICATE")) certificates.add(certificate(der));
+            if (label.equals("PKCS7")) certificates.addAll(certificates(der));
             if (label.equals("PRIVATE KEY")) keys.add(key(der));
             if (label.equals("RSA PRIVATE KEY")) keys.add(key(wrap(RSA, der)));
             if (label.equals("EC PRIVATE KEY")) keys.add(key(wrap(concat(EC, curveOf(der)), der)));
@@ -61,7 +64,29 @@ final class Pem {
         if (count != text.split("-----BEGIN ", -1).length - 1) throw new Refusal("a PEM block is cut off");
     }
 
-    static X509Certificate certificate(byte[] der) throws GeneralSecurityException {
+    /** Reads one certificate, or a bundle in PKCS#7. */
+    static List<X509Certificate> certificates(byte[] der) throws GeneralSecurityException {
+        List<X509Certificate> all = new ArrayList<>();
+        for (Object one : CertificateFactory.getInstance("X.509").generateCertificates(new ByteArrayInputStream(der))) {
+            all.add((X509Certificate) one);
+        }
+        if (all.isEmpty()) throw new CertificateException("it has no certificate");
+        return all;
+    }
+
+    /** Reads a key without encryption in DER. Returns null for anything else. */
+    static PrivateKey binaryKey(byte[] der) {
+        for (int form = 0; form < 3; form++) {
+            try {
+                return key(form == 0 ? der : wrap(form == 1 ? RSA : concat(EC, curveOf(der)), der));
+            } catch (GeneralSecurityException | Refusal | RuntimeException otherForm) {
+                continue;
+            }
+        }
+        return null;
+    }
+
+    private static X509Certificate certificate(byte[] der) throws GeneralSecurityException {
         return (X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(der));
     }
 

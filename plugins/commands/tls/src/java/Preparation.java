@@ -99,7 +99,7 @@ final class Preparation {
         if (anchor != null) return anchor;
         String issuer = identity.chain.get(identity.chain.size() - 1).getIssuerX500Principal().getName();
         String where = authorities.isEmpty() ? source + "; to change the CA, give --ca" : "a CA in the file of --ca";
-        throw new Refusal("the certificate was issued by " + issuer + ", and not by " + where);
+        throw new Refusal("the certificate was issued by " + issuer + ", and not by " + where + "; if the issuer is an intermediate CA, add its certificate to the node's files");
     }
 
     private void checkInternode(Endpoint endpoint, Map<String, Object> result) throws GeneralSecurityException, IOException, Refusal {
