@@ -16,6 +16,7 @@ use quorate_sdk::{
 
 const READ: &str = "read";
 const REPAIR_INTERVAL: &str = "repair-interval";
+const HOUR_MS: u64 = 3_600_000;
 
 /// Returns the manifest of `advise`.
 pub fn manifest() -> Manifest {
@@ -62,8 +63,9 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
 }
 
 fn repair_interval_ms(args: &Args) -> Result<u64, Failure> {
-    args.duration_ms(REPAIR_INTERVAL)?.filter(|ms| *ms >= 1000).ok_or_else(|| {
-        Failure::usage("--repair-interval must be at least 1s").for_argument(REPAIR_INTERVAL)
+    args.duration_ms(REPAIR_INTERVAL)?.filter(|ms| *ms >= HOUR_MS).ok_or_else(|| {
+        let why = "--repair-interval must be at least 1h; give a unit, as in 14d";
+        Failure::usage(why).for_argument(REPAIR_INTERVAL)
     })
 }
 
@@ -97,4 +99,17 @@ pub fn run<H: Host + PeerScript + PeerFiles + Cql + Results>(
     let sources = Vec::from_iter(nodes.chain([(None, &cluster)]));
     let count = report::print(node, &sources, &waivers, ring.len())?;
     Ok(Outcome::done(format!("faults found: {count}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_sdk::testing::args;
+
+    #[test]
+    fn interval_without_its_unit_is_refused() {
+        let interval = |ms: u64| repair_interval_ms(&args([(REPAIR_INTERVAL, ms.into())]));
+        assert!(interval(14_000).unwrap_err().message.contains("14d"));
+        assert_eq!(interval(HOUR_MS).unwrap(), HOUR_MS);
+    }
 }

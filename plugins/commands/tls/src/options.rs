@@ -7,6 +7,7 @@ use quorate_sdk::{
 };
 use quorate_service::Service;
 
+const HOUR_MS: u64 = 3_600_000;
 /// The file of `--ca` reaches the nodes in a variable.
 const MAX_CA_BYTES: usize = 64 << 10;
 
@@ -210,8 +211,15 @@ impl Options {
             ),
             (
                 "ca",
-                ca.is_some_and(|text| !text.contains("-----BEGIN CERTIFICATE-----")),
-                "--ca: the file has no certificate in PEM",
+                ca.is_some_and(|text| {
+                    !text.contains("CERTIFICATE-----") && !text.contains("PKCS7-----")
+                }),
+                "--ca: the file has no certificate in PEM, or is not saved as UTF-8",
+            ),
+            (
+                "warn-before",
+                (1..HOUR_MS).contains(&self.warn_ms),
+                "--warn-before must be 0 or at least 1h; give a unit, as in 30d",
             ),
             ("ca", ca.is_some_and(|text| text.len() > MAX_CA_BYTES), "--ca: the limit is 64 KiB"),
             (
@@ -251,6 +259,7 @@ mod tests {
         let ca = "-----BEGIN CERTIFICATE-----";
         for (given, why) in [
             (json!({"action": "rotate"}), "--cert"),
+            (json!({"action": "status", "warn-before": 30_000}), "as in 30d"),
             (json!({"action": "enable", "issue": "a"}), "needs --ca"),
             (json!({"action": "enable", "issue": "a", "ca": "text"}), "no certificate"),
             (
