@@ -27,8 +27,9 @@ async fn dry_run_prints_equal_masked_diffs_and_changes_nothing() {
     assert!(!diffs[0].contains(NodeDisk::KEYSTORE_PASSWORD));
     assert_eq!([&diffs[1], &diffs[2]], [&diffs[0]; 2]);
 
-    let same = split_args("--dry-run --set concurrent_writes=32");
-    let job = env.run_job_on_seed("configure", &same).await.code(0).job_id();
+    let same = split_args("--dry-run --set concurrent_writes=32 --gate no-slowdown");
+    let output = env.run_job_on_seed("configure", &same).await.code(0);
+    let job = output.assert_stderr("such as no-slowdown do not run").job_id();
     assert_eq!(fs::read_to_string(env.output_path(&job, 0, "out")).unwrap(), "no change\n");
     let typo = split_args("--dry-run --set concurent_reads=64");
     env.run_job_on_seed("configure", &typo)

@@ -122,8 +122,6 @@ async fn node_that_starts_at_boot_still_counts_as_down() {
     let mut job = RunningCli::new(env.spawn_job("run", &["--command", "true"]));
     job.wait_for_line_with_all(&["waiting", "is in maintenance"]).await;
     age_marks(&env);
-    let gated = "node-start --node @2 --gate no-slowdown --dry-run";
-    env.expect_line(gated, 0, "@2 is down, so health checks such as no-slowdown do not").await;
     env.expect_line("node-start --node @2", 0, "if it was down longer than the hint").await;
     job.finish().await.code(0);
     env.shutdown().await;
@@ -161,6 +159,8 @@ async fn start_needs_readable_marks_and_names_the_repair() {
     set_mode(0, 0o1777);
     env.expect_line("restart --node @2", 3, "which is in maintenance").await;
     set_mode(1, 0o1777);
-    env.expect_line("node-start --node @2", 0, "next: run `quorate repair --node @2").await;
+    let start = "node-start --node @2 --gate no-slowdown";
+    let started = env.expect_line(start, 0, "next: run `quorate repair --node @2").await;
+    started.assert_stderr("is down, so health checks such as no-slowdown do not hold");
     env.shutdown().await;
 }

@@ -5,7 +5,7 @@ use crate::{
     access::{open_adapters::blocking, passwords::read_reference},
     clusters::named_cluster::NamedCluster,
 };
-use quorate_contract::{CommandRole, Manifest};
+use quorate_contract::{CommandRole, Impact, Manifest};
 use quorate_journal::JobDefinition;
 use quorate_prometheus::Prometheus;
 use quorate_schedule::UnknownGate;
@@ -30,7 +30,9 @@ fn select_names(
     affects_clients: bool,
 ) -> Result<BTreeSet<String>, EngineError> {
     let has_checks = affects_clients && manifest.cluster_change.is_none();
-    if let Some(name) = spec.checks.explicit_names().next().filter(|_| !has_checks) {
+    // A command's own preview takes the flags of the real job.
+    let is_preview = !affects_clients && spec.impact.is_none() && manifest.impact != Impact::None;
+    if let Some(name) = spec.checks.explicit_names().next().filter(|_| !has_checks && !is_preview) {
         let why = match manifest.cluster_change {
             Some(_) => "the cluster does not serve during this job",
             None => "a job with the impact none has no health checks",
@@ -107,10 +109,15 @@ impl JobChecks {
     }
 }
 
-/// Warns that the checks which the request names do not hold the work on a down node.
+/// Warns if the checks that the request names cannot hold some of the job's work.
 pub(crate) fn exemption_warning(spec: &Spec, job: &JobDefinition) -> Option<String> {
     let JobDefinition { topology, policy, targets, hosts, .. } = job;
     let name = spec.checks.explicit_names().next()?;
+    if !policy.affects_clients() {
+        return Some(format!(
+            "this job affects no client, so health checks such as {name} do not run"
+        ));
+    }
     let dead = policy.stages.iter().filter_map(|stage| stage.change.as_ref()?.dead);
     let members = targets.iter().copied().filter(|id| !topology.new_hosts.contains(id));
     let down = dead.chain(members).find(|id| !topology.node(*id).status.is_up_normal())?;
@@ -138,7 +145,10 @@ async fn load(
         None => {
             let saved = Vec::from_iter(settings.saved.iter().map(|check| check.name.as_str()));
             let hint = match saved.join(", ") {
-                names if names.is_empty() => "to define your own, see --health-check".into(),
+                names if names.is_empty() => {
+                    "for slow requests, use no-slowdown; to define your own, see --health-check"
+                        .into()
+                }
                 names => format!("the cluster's own checks are {names}"),
             };
             return Err(EngineError::usage(UnknownGate { name: name.into() }).hint(hint));
@@ -173,7 +183,7 @@ mod tests {
 
     fn names(mut manifest: Value, request: Value, affects_clients: bool) -> Option<Vec<String>> {
         for (key, text) in [("name", "a"), ("version", "1"), ("summary", "s"), ("impact", "down")] {
-            manifest[key] = text.into();
+            manifest.as_object_mut().unwrap().entry(key).or_insert(text.into());
         }
         let mut spec: Spec = from_value(json!({
             "format": 1, "command": "a", "no-gates": request["off"].as_array().cloned().unwrap_or_default(),
@@ -198,7 +208,8 @@ mod tests {
     #[test]
     fn saved_check_spares_reads_restores_and_deletions() {
         for (manifest, affects_clients, takes_request) in [
-            (json!({}), false, false),
+            (json!({"impact": "none"}), false, false),
+            (json!({}), false, true),
             (json!({"roles": ["irreversible"]}), true, true),
             (json!({"cluster-change": "delete"}), true, false),
         ] {
