@@ -135,8 +135,13 @@ pub(crate) fn parse_command_arguments(
             match read.next() {
                 Some(value) => value?,
                 None => {
-                    let what = format!("`{}` needs --{}", manifest.name, argument.shown_name());
-                    return Err(EngineError::usage(what));
+                    let wanted = match argument.choices.join(", ") {
+                        choices if argument.positional && !choices.is_empty() => {
+                            format!("one of {choices}")
+                        }
+                        _ => format!("--{}", argument.shown_name()),
+                    };
+                    return Err(EngineError::usage(format!("`{}` needs {wanted}", manifest.name)));
                 }
             }
         };
@@ -178,9 +183,23 @@ pub(crate) fn parse_value(argument: &Argument, text: &str) -> Result<Value, Engi
         }
         ArgumentKind::Duration => Value::from(parse_long_duration(text).map_err(invalid)?),
         ArgumentKind::Upload => upload_arguments::argument_value(text).map_err(invalid)?,
-        ArgumentKind::File => Value::String(
-            fs::read_to_string(text).map_err(|e| invalid(format!("cannot read {text}: {e}")))?,
-        ),
+        ArgumentKind::File => {
+            let bytes = fs::read(text).map_err(|e| invalid(format!("cannot read {text}: {e}")))?;
+            Value::String(decode(bytes).map_err(|why| invalid(format!("{text} {why}")))?)
+        }
+    })
+}
+
+/// Returns the text of a file unchanged, since a command may copy it to the nodes.
+fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    String::from_utf8(bytes).map_err(|error| {
+        let (bytes, valid) = (error.as_bytes(), error.utf8_error().valid_up_to());
+        let line = bytes[..valid].split(|byte| *byte == b'\n').count();
+        match bytes {
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => "is UTF-16; save it as UTF-8".into(),
+            _ if bytes.contains(&0) => "is a binary file, but must be text".into(),
+            _ => format!("has another encoding in line {line}; save it as UTF-8"),
+        }
     })
 }
 
@@ -356,6 +375,26 @@ mod tests {
             parse_value(&mode, "c").unwrap_err().message,
             "--mode: \"c\" is not one of a, b"
         );
+    }
+
+    #[test]
+    fn missing_first_word_is_named_by_its_choices() {
+        let action = json!({"name": "action", "kind": "text", "help": "", "choices": ["a", "b"],
+            "positional": true, "required": true});
+        let manifest = json!({"name": "own", "version": "1", "summary": "s", "impact": "none",
+            "arguments": [action]});
+        let spec = Spec::new("own", quorate_spec::Targets::default());
+        let error = parse_command_arguments(&serde_json::from_value(manifest).unwrap(), &spec);
+        assert_eq!(error.unwrap_err().message, "`own` needs one of a, b");
+    }
+
+    #[test]
+    fn file_that_is_not_utf8_is_refused_with_the_cause() {
+        for (bytes, why) in
+            [(&b"\xff\xfea\0"[..], "UTF-16"), (b"0\x82\0", "binary"), (b"a\nK\xf6ln", "line 2")]
+        {
+            assert!(decode(bytes.to_vec()).unwrap_err().contains(why), "{why}");
+        }
     }
 
     #[test]
