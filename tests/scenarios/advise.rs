@@ -31,7 +31,7 @@ async fn is_quiet_until_faults_appear_and_takes_waivers() {
         .await
         .code(6)
         .assert_stdout("finding: default-login: ")
-        .assert_stdout("Fix: `quorate replication set --factor shop=1 --dc dc1`")
+        .assert_stdout("Fix: `quorate replication set --factor shop=1 --dc dc1 --seed-host ")
         .assert_stdout("shop.orders has a partition over 100 MiB")
         .assert_stdout("2299 in the 99th percentile")
         .assert_stdout("waived: old-snapshots\n");

@@ -27,6 +27,7 @@ async fn names_edits_live_changes_and_unknown_nodes() {
         .code(6)
         .assert_stdout(&format!("would change concurrent_reads: from 32 to 64 on {second}\n"))
         .assert_stdout(&format!("would change -Xmx: from 4GiB to 8GiB on {second}\n"))
+        .assert_stdout("not compared: Dmy.password")
         .assert_stdout(&format!("hinted_handoff_enabled: from false to true (default) on {first}"))
         .assert_stdout(&format!("differs in dc1 (4.1): 32 on {first}; 64 on {second}\n"));
     env.run_job("restart", &["--dry-run"])

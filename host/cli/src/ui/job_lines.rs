@@ -7,7 +7,7 @@ use crate::{
     ui::stdout_stderr::{print_answer, print_line, print_result_line},
 };
 use quorate_contract::{ArgumentRole, CommandRole};
-use quorate_journal::{JobView, JournalEntry, LogLevel, Record};
+use quorate_journal::{JobView, JournalEntry, LogLevel, Record, ReportItem};
 use quorate_schedule::{JobEnd, Outcome, Transition};
 use quorate_views::{
     PluginReport, end_paragraph, ended_json, error_summary, event_json, event_line,
@@ -50,10 +50,21 @@ pub(crate) fn print_record(show: &DisplayArgs, view: &JobView, record: &JournalE
     }
 }
 
+/// Returns a job's report, with its cluster in the commands that its findings suggest.
+pub(crate) fn plugin_report(view: &JobView) -> PluginReport {
+    let mut report = PluginReport::new(view.results.report());
+    for item in &mut report.items {
+        if let ReportItem::Finding(text) = item {
+            *text = about_job(view, text);
+        }
+    }
+    report
+}
+
 /// Prints the texts, tables and findings of a job's runs, if there are any.
 pub(crate) fn print_plugin_report(output: OutputFormat, view: &JobView) {
     let text = match output {
-        OutputFormat::Text => Some(PluginReport::new(view.results.report()).text()),
+        OutputFormat::Text => Some(plugin_report(view).text()),
         OutputFormat::Json => report_json(view, now()).map(|event| format!("{event}\n")),
     };
     print_answer(&text.unwrap_or_default());

@@ -4,12 +4,15 @@ use crate::{
     hint_cluster::with_cluster_of,
     invoked_name::with_server_flag,
     terminal_client::{Passwords, open_session},
-    ui::stdout_stderr::{print_answer, print_line},
+    ui::{
+        job_lines::plugin_report,
+        stdout_stderr::{print_answer, print_line},
+    },
 };
 use quorate_engine::EngineError;
 use quorate_journal::JournalEntry;
 use quorate_store::JobLock;
-use quorate_views::{PluginReport, Timeline, TimelineExtent, job_json, job_report};
+use quorate_views::{Timeline, TimelineExtent, job_json, job_report};
 use serde_json::Value;
 
 /// Prints a job. Returns the exit code.
@@ -41,7 +44,7 @@ pub(crate) fn print_job(
             for text in [&job_report(&timeline.view, running), timeline.text().trim_end()] {
                 print_line(&with_server_flag(&with_cluster_of(&timeline.view.definition, text)));
             }
-            let report = PluginReport::new(timeline.view.results.report());
+            let report = plugin_report(&timeline.view);
             if !report.items.is_empty() {
                 print_answer(&format!("\nreport\n{}", report.text()));
             }

@@ -66,5 +66,9 @@ pub fn run<H: Host + PeerScript + PeerFiles + Cql + Results>(
     }
     let setting = selection.only.first().map(String::as_str);
     let count = report::print(node, &node.values(READ)?, setting)?;
+    let ignored = args.texts("ignore")?;
+    if setting.is_none() && !ignored.is_empty() {
+        node.print(&format!("not compared: {}", ignored.join(", ")))?;
+    }
     Ok(Outcome::done(format!("differences found: {count}")))
 }

@@ -166,7 +166,7 @@ pub(super) fn render(context: &PageContext) -> Page {
         @for finding in shown { (finding_card(context, &fleet, finding, now)) }
         @if current.is_empty() && checked.is_empty() { .card { (empty("No open findings", advice)) } }
         (pager)
-        @for (name, cluster) in checked { h2 { (cluster_link(name)) } (check_notices(cluster)) }
+        @for (name, cluster) in checked { h2 { (cluster_link(name)) } (with_cluster(name, check_notices(cluster))) }
         @if !ended.is_empty() {
             @let headings = ["Finding", "Cluster", "Fault", "End", "Job", "Ended"];
             (card("ended-findings", "Ended", "", table(&headings, rows)))

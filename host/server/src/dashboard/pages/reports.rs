@@ -1,5 +1,5 @@
 //! The report of a job, and the alarms that findings raise on a cluster.
-use crate::dashboard::widgets::{Tone, card, job_link, notice, table};
+use crate::dashboard::widgets::{Tone, card, job_link, notice, sentence, table};
 use maud::{Markup, html};
 use quorate_fleet::Cluster;
 use quorate_journal::{JobView, ReportItem};
@@ -36,7 +36,7 @@ fn report_item(item: &ReportItem) -> Markup {
             html! { @for row in rows { tr { @for cell in row { td { (cell) } } } } },
         ),
         ReportItem::Finding(text) => html! {
-            .body { (notice(Tone::Warn, html! { b { "Finding: " } (text) })) }
+            .body { (notice(Tone::Warn, html! { b { "Finding: " } (sentence(text)) })) }
         },
     }
 }
@@ -50,7 +50,7 @@ pub(super) fn check_notices(cluster: &Cluster) -> Markup {
                     b { (counted(alarm.findings.count, "finding")) } " of "
                     code { (alarm.check.command_line()) } " in job " (job_link(&alarm.task))
                 }
-                @for text in &alarm.findings.texts { p { (text) } }
+                ul { @for text in &alarm.findings.texts { li { (sentence(text)) } } }
                 p {
                     "This alarm ends with a clean run of the check, or with "
                     code { "quorate findings dismiss " (alarm.task) } "."
@@ -63,6 +63,12 @@ pub(super) fn check_notices(cluster: &Cluster) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn fix_in_a_finding_is_shown_as_code() {
+        let page = report_item(&ReportItem::Finding("run `a <b>`".into())).into_string();
+        assert!(page.contains("run <code>a &lt;b&gt;</code>"), "{page}");
+    }
 
     #[test]
     fn html_of_a_plugin_is_shown_as_text() {
