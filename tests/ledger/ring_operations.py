@@ -48,7 +48,7 @@ class Grow(Joining):
         if not (advice := run.matching("add the host again")):
             return None
         commands = advised_commands(advice[:1])
-        # If a member's log gave no answer, the advice is a retry, and the other steps only if that fails too.
+        # If a member's log gave no answer, the other steps apply only after a failed retry.
         if commands[0][0] == "continue":
             retry = commands.pop(0)
             if not self.has_read_logs_again:
