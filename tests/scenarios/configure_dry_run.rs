@@ -29,7 +29,7 @@ async fn dry_run_prints_equal_masked_diffs_and_changes_nothing() {
 
     let same = split_args("--dry-run --set concurrent_writes=32 --gate no-slowdown");
     let output = env.run_job_on_seed("configure", &same).await.code(0);
-    let job = output.assert_stderr("such as no-slowdown do not run").job_id();
+    let job = output.assert_stdout("such as no-slowdown do not run").job_id();
     assert_eq!(fs::read_to_string(env.output_path(&job, 0, "out")).unwrap(), "no change\n");
     let typo = split_args("--dry-run --set concurent_reads=64");
     env.run_job_on_seed("configure", &typo)

@@ -161,6 +161,6 @@ async fn start_needs_readable_marks_and_names_the_repair() {
     set_mode(1, 0o1777);
     let start = "node-start --node @2 --gate no-slowdown";
     let started = env.expect_line(start, 0, "next: run `quorate repair --node @2").await;
-    started.assert_stderr("is down, so health checks such as no-slowdown do not hold");
+    started.assert_stdout("is down, so health checks such as no-slowdown do not hold");
     env.shutdown().await;
 }
