@@ -111,10 +111,10 @@ fn replication_rules_fire_on_their_faults() {
     });
     assert_fires("few-replicas", "shop=3 --dc dc1", |it| it.shop["dc1"] = "2".into());
     assert_fires("replicas-exceed-nodes", "shop=3 --dc dc1", |it| it.shop["dc1"] = "5/1".into());
-    assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': 3}\"`", |it| {
+    assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': '3'}\"`", |it| {
         it.shop["gone"] = "3".into()
     });
-    assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': 3}", |it| {
+    assert_fires("replicas-exceed-nodes", "Strategy', 'dc1': '3'}", |it| {
         it.shop = per_dc(json!({"renamed": "3"}));
     });
     assert_fires("racks", "move-dc --dc dc1", |it| it.ring[2].rack = "a".into());

@@ -68,7 +68,7 @@ pub fn run<H: Host + PeerScript + PeerFiles + Cql + Results>(
     let count = report::print(node, &node.values(READ)?, setting)?;
     let ignored = args.texts("ignore")?;
     if setting.is_none() && !ignored.is_empty() {
-        node.print(&format!("not compared: {}", ignored.join(", ")))?;
+        node.print(format!("not compared: {}", ignored.join(", ")))?;
     }
     Ok(Outcome::done(format!("differences found: {count}")))
 }

@@ -23,7 +23,7 @@ fn system_auth_is_converted_only_if_no_replica_moves() {
     assert_eq!(convert(&racks, 1, true), Ok(keyspace(AUTH, "a=1")));
     assert_eq!(convert(&racks, 5, true), Ok(keyspace(AUTH, "a=3")));
     assert_eq!(convert(&["UN a"; 3], 2, true), Ok(keyspace(AUTH, "a=2")));
-    assert!(convert(&racks, 2, true).unwrap_err().contains("'a': '3'}`, then at once"));
+    assert!(convert(&racks, 2, true).unwrap_err().contains("'a': '3'}` and the repair again"));
     assert!(convert(&["UN a", "UN b"], 1, true).is_err());
     assert_eq!(convert(&racks, 2, false).unwrap().simple_factor(), Some(2));
 }
