@@ -15,6 +15,11 @@ class Restart(Operation):
         self.managed = self.bed.nodes
         return ["restart"]
 
+    def on_stall(self) -> None:
+        """On a machine with several servers, quorate cannot tell that one has died before its first look."""
+        for node in self.bed.nodes:
+            node.service("start")
+
     def after_cancel(self, words: list[str]) -> list[str]:
         return words
 

@@ -18,7 +18,7 @@ from tests.ledger.operation import Moment, Operation
 from tests.ledger.testbed import Testbed
 
 MAX_PAUSES = 3
-STALL = "no byte was streamed for over"
+STALL = "no byte was streamed for over|quorate cannot see whether its process runs"
 
 
 class LogWatch:
