@@ -85,7 +85,7 @@ class Shrink(Operation):
 
     def prepare(self) -> list[str]:
         self.mover, self.leaving = self.target, [self.target]
-        # An SSTable for one receiver is sent whole, in pieces so large that all sessions end together.
+        # An SSTable with one receiver is sent in pieces so large that all sessions end together.
         self.target.tell("compact", *BALLAST.split("."))
         return ["shrink", "--node", self.target.address, "--yes-through", "leave", *REPORT_STALLS]
 
