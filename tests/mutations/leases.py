@@ -54,6 +54,22 @@ LEASES = [
         by="actions/lib/lease_stays_exclusive_when_stolen_back",
     ),
     Mutation(
+        "ended-job-keeps-an-old-lease",
+        "a job that was killed, continued and finished locks its cluster for ten minutes",
+        "host/adapters/actions/src/remote/lease.sh",
+        '[ "$made" -lt "$run" ] 2>/dev/null; then set --',
+        "false; then set --",
+        by="actions/lib/release_removes_the_lease_of_a_killed_run",
+    ),
+    Mutation(
+        "release-overtakes-a-renewal",
+        "a late renewal locks the cluster again after its job has ended",
+        "host/runner/src/drive/lease_requests.rs",
+        "let _alone = lock.write().await;",
+        "let _alone = lock.read().await;",
+        by="runner/leases/release_waits_for_a_renewal_under_way",
+    ),
+    Mutation(
         "fenced-off-for-good",
         "a node that another job left down is never tried again, and counts as failed",
         "host/runner/src/host_calls/action_runner.rs",

@@ -137,6 +137,22 @@ async fn dead_process_lease_blocks_others_not_owner() {
     env.shutdown().await;
 }
 
+/// One node without the entry proves that nobody holds the lease, but both must grant it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rest_of_a_dead_lease_does_not_block_its_owner() {
+    let env = TestEnv::new(1, 2, 1).await;
+    let held = ["--plain", "--command", "true", "--node-done-pause", "10m"];
+    let mut dead = RunningCli::new(env.spawn_job("run", &held));
+    dead.wait_for_line(" verified healthy").await;
+    dead.child.kill().await.unwrap();
+    let wipe =
+        ["--impact", "none", "--host", "@0", "--command", r#"rm -r "$QUORATE_LEASE_DIR"/.q*"#];
+    let wipe = wipe.map(|word| env.with_addresses(word));
+    env.run_job("run", &wipe.each_ref().map(String::as_str)).await.code(0);
+    env.run_job("run", &["--command", "true"]).await.code(0);
+    env.shutdown().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn lease_can_be_stolen_back() {

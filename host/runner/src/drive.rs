@@ -9,6 +9,7 @@ mod health_checks;
 mod instruction_intake;
 mod job_results;
 mod lease_renewal;
+mod lease_requests;
 mod maintenance;
 mod mark_watch;
 mod node_runs;

@@ -43,7 +43,7 @@ pub use locate::gossip_addresses::{
 };
 pub use locate::locator::{new_host_keys, node_facts};
 pub use locate::node_identity::query_mismatch;
-pub use node_probes::lease_holders::{lease_holders, other_lease_holders};
+pub use node_probes::lease_holders::{OtherHolders, lease_holders, other_lease_holders};
 pub use node_probes::mark_store::{MarkError, MarkStore};
 pub use node_probes::process_sample::ProcessSample;
 pub use node_probes::{PreflightOptions, nodetool_check::try_nodetool, run_preflight};

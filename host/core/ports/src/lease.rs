@@ -52,7 +52,7 @@ pub trait Leases: Send + Sync {
         lease: &'a Lease,
     ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>>;
 
-    /// Releases the lease on one node.
+    /// Releases the lease on one node, and what earlier runs of the job have left of it.
     fn release<'a>(
         &'a self,
         node: &'a NodeHost,

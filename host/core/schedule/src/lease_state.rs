@@ -158,7 +158,7 @@ pub fn choose_lease_nodes<Id: Ord, Node>(
 
 /// Returns how many of `total` nodes must grant the lease: all but one, and more than half. Two
 /// jobs cannot both reach that number, because one node would have granted it to both.
-fn required_votes(total: usize) -> usize {
+pub fn required_votes(total: usize) -> usize {
     total.saturating_sub(1).max(total / 2 + usize::from(total > 0))
 }
 

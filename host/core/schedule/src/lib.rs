@@ -70,7 +70,7 @@ pub use job::{Job, JobError, NodeRun};
 pub use lease_reservation::{BorrowRefusal, LeaseNeed, Reservation};
 pub use lease_state::{
     LeaseHolder, LeaseResponse, LeaseState, LeaseVotes, MAX_LEASE_NODES, MissingLease,
-    choose_lease_nodes, lease_nodes, votes_to_prove_free,
+    choose_lease_nodes, lease_nodes, required_votes, votes_to_prove_free,
 };
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};

@@ -118,14 +118,19 @@ impl LeaseSettings {
                 }
             }
         };
-        let (others, robbed) = other_lease_holders(logins.clone(), nodes, place, own).await;
+        let others = other_lease_holders(logins.clone(), nodes, place, own).await;
         let mut preempted = Vec::new();
-        for tenant in others {
+        for tenant in others.jobs {
             let left = abandoned_job(session, &tenant).await;
-            preempted.push(preempt(tenant, left)?);
+            match preempt(tenant, left) {
+                Ok(holder) => preempted.push(holder),
+                // That job is taking or releasing the lease. This one waits for the outcome.
+                Err(_) if others.is_free => {}
+                Err(refusal) => return Err(refusal),
+            }
         }
         // Nor may a holder that an earlier run of this job preempted.
-        for victim in preempted_earlier.into_iter().chain(robbed) {
+        for victim in preempted_earlier.into_iter().chain(others.preempted) {
             if !preempted.contains(&victim) {
                 preempted.push(victim);
             }

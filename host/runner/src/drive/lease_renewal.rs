@@ -1,8 +1,8 @@
 //! Acquires and renews the cluster's lease in a background task, and builds and removes the fences
 //! of nodes.
-use super::Driver;
+use super::{Driver, lease_requests::LeaseClient};
 use crate::{clock_wait::sleep_until_ms, host_calls::DriverMessage, locate::locator::NodeLocator};
-use quorate_ports::{Clock, Fence, Lease, LeaseResponse, Leases, NodeHost};
+use quorate_ports::{Clock, Fence, Lease, LeaseResponse, Leases};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{
     JobEvent, LeaseHolder, LeaseNeed, LeaseState, LeaseVotes, MissingLease, NodePhase, Reservation,
@@ -12,12 +12,10 @@ use std::{
     collections::BTreeSet,
     mem::discriminant,
     sync::{Arc, Mutex, PoisonError},
-    time::Duration,
 };
 use tokio::{
     sync::{mpsc::UnboundedSender, watch},
     task::{AbortHandle, JoinSet},
-    time::timeout,
 };
 use tracing::Instrument;
 
@@ -32,12 +30,6 @@ const FIRST_NODE_POLL_MS: u64 = 500;
 
 /// The time within which a preempting job has the lease on all nodes.
 const TAKEOVER_GRACE_MS: u64 = 60_000;
-
-/// A node that hasn't answered by then counts as silent.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// How long the end of a job waits for the release of the lease. The lease also expires by itself.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Set in the run number after a preemption; run numbers are otherwise even. The preempting job
 /// ignores the run's earlier lease, but not its later requests.
@@ -70,6 +62,7 @@ pub struct LeaseConfig {
 /// Requests and renews the lease until the job ends.
 struct LeaseKeeper {
     leased: LeaseConfig,
+    client: Arc<LeaseClient>,
     locator: Arc<NodeLocator>,
     clock: Arc<dyn Clock>,
     messages: UnboundedSender<DriverMessage>,
@@ -87,6 +80,7 @@ struct LeaseKeeper {
 /// The handle of a running [`LeaseKeeper`].
 pub(super) struct LeaseTask {
     task: AbortHandle,
+    client: Arc<LeaseClient>,
     requests: Arc<Mutex<Vec<Lease>>>,
 }
 
@@ -150,7 +144,7 @@ impl LeaseKeeper {
     }
 
     async fn release(&mut self) {
-        release_on(&self.leased, self.targets(&self.nodes)).await;
+        self.client.release(&self.nodes, &self.leased.lease).await;
         self.leased.lease.release_count += 1;
         self.reset_votes();
     }
@@ -191,12 +185,11 @@ impl LeaseKeeper {
 
     /// Renews the reservation, if there is one. Returns the job that has stolen the lease, if any.
     async fn renew_reservation(&self) -> Option<LeaseHolder> {
-        let config =
-            LeaseConfig { lease: self.reservations.last()?.clone(), ..self.leased.clone() };
+        let reservation = self.reservations.last()?;
         let mut answers = JoinSet::new();
         for node in self.nodes.iter().copied() {
-            let (config, locator) = (config.clone(), self.locator.clone());
-            answers.spawn(async move { request_on_node(&config, &locator, node).await });
+            let (client, reservation) = (self.client.clone(), reservation.clone());
+            answers.spawn(async move { client.request(node, reservation).await });
         }
         answers.join_all().await.into_iter().find_map(|answer| match answer {
             LeaseResponse::Stolen(thief) => Some(thief),
@@ -206,8 +199,7 @@ impl LeaseKeeper {
 
     async fn release_reservations(&mut self) {
         while let Some(lease) = self.reservations.pop() {
-            let config = LeaseConfig { lease, ..self.leased.clone() };
-            release_on(&config, self.targets(&self.nodes)).await;
+            self.client.release(&self.nodes, &lease).await;
             self.publish_requests();
         }
     }
@@ -240,14 +232,10 @@ impl LeaseKeeper {
         let nodes = lease_nodes(&self.locator.topology());
         let former_nodes: BTreeSet<NodeId> = self.nodes.difference(&nodes).copied().collect();
         if !former_nodes.is_empty() {
-            release_on(&self.leased, self.targets(&former_nodes)).await;
+            self.client.release(&former_nodes, &self.leased.lease).await;
         }
         self.votes.set_nodes(&nodes);
         self.nodes = nodes;
-    }
-
-    fn targets(&self, nodes: &BTreeSet<NodeId>) -> Vec<NodeHost> {
-        nodes.iter().map(|node| self.locator.target(*node)).collect()
     }
 
     /// Requests the lease on all its nodes at once, and reports the state to the job. A held lease
@@ -255,11 +243,11 @@ impl LeaseKeeper {
     async fn request_on_all_nodes(&mut self, started_at: u64) -> bool {
         let mut answers = JoinSet::new();
         for node in self.nodes.iter().copied() {
-            let (config, clock) = (self.leased.clone(), self.clock.clone());
-            let locator = self.locator.clone();
+            let (client, clock) = (self.client.clone(), self.clock.clone());
+            let lease = self.leased.lease.clone();
             answers.spawn(async move {
                 let queried_at = clock.now();
-                (node, queried_at, request_on_node(&config, &locator, node).await)
+                (node, queried_at, client.request(node, lease).await)
             });
         }
         // Unless the lease was held, one node that reports it stolen proves nothing yet.
@@ -304,37 +292,6 @@ impl LeaseKeeper {
     }
 }
 
-async fn request_on_node(
-    config: &LeaseConfig,
-    locator: &Arc<NodeLocator>,
-    node: NodeId,
-) -> LeaseResponse {
-    let acquisition = async {
-        // Locate a moved node here, because no round is made without a lease.
-        let target = locator.locate(node).await.map_err(|error| error.to_string())?;
-        config.leases.acquire(&target, &config.lease).await.map_err(|error| error.to_string())
-    };
-    match timeout(QUERY_TIMEOUT, acquisition).await {
-        Ok(answer) => answer.unwrap_or_else(LeaseResponse::Silent),
-        Err(_) => {
-            let (host, seconds) = (locator.target(node).host, QUERY_TIMEOUT.as_secs());
-            LeaseResponse::Silent(format!("{host} did not answer within {seconds} s"))
-        }
-    }
-}
-
-/// Releases the lease on those of these nodes that answer in time.
-async fn release_on(config: &LeaseConfig, targets: Vec<NodeHost>) {
-    tracing::debug!(nodes = targets.len(), "releasing the cluster lock");
-    let mut releases = JoinSet::new();
-    for target in targets {
-        let config = config.clone();
-        releases.spawn(async move { config.leases.release(&target, &config.lease).await });
-    }
-    // A lease that is not released expires.
-    let _ = timeout(RELEASE_TIMEOUT, async { while releases.join_next().await.is_some() {} }).await;
-}
-
 impl Driver {
     /// Starts the task that requests the lease, if the job needs one.
     pub(super) fn start_lease_task(&mut self) -> Option<LeaseTask> {
@@ -353,10 +310,12 @@ impl Driver {
         let notices = config.lease.stolen_from().is_some();
         let votes = LeaseVotes::new(config.accepts_missing, notices);
         let requests = Arc::new(Mutex::new(vec![config.lease.clone()]));
+        let client = LeaseClient::new(config.leases.clone(), self.locator.clone());
         let keeper = LeaseKeeper {
             reservations: Vec::new(),
             requests: requests.clone(),
             leased: config,
+            client: client.clone(),
             locator: self.locator.clone(),
             clock: self.deps.clock.clone(),
             messages: self.messages.clone(),
@@ -371,7 +330,7 @@ impl Driver {
                 () = messages.closed() => {}
             }
         });
-        Some(LeaseTask { task: task.abort_handle(), requests })
+        Some(LeaseTask { task: task.abort_handle(), client, requests })
     }
 
     pub(super) fn publish_lease_need(&self) {
@@ -397,16 +356,14 @@ impl Driver {
     /// Releases the lease at the job's end, and the fences of failed nodes on which nothing of the
     /// job runs.
     pub(super) async fn release_lease(&self, lease_task: Option<LeaseTask>) {
-        let (Some(lease_task), Some(config)) = (lease_task, &self.deps.lease_config) else {
-            return;
-        };
+        let Some(lease_task) = lease_task else { return };
+        lease_task.client.close();
         lease_task.task.abort();
         self.remove_fences_of_failed_nodes();
         let nodes = lease_nodes(self.scheduler.job().topology());
         let requests = lease_task.requests.lock().unwrap_or_else(PoisonError::into_inner).clone();
         for lease in requests {
-            let targets = nodes.iter().map(|node| self.locator.target(*node)).collect();
-            release_on(&LeaseConfig { lease, ..config.clone() }, targets).await;
+            lease_task.client.release(&nodes, &lease).await;
         }
     }
 

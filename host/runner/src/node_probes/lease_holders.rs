@@ -2,12 +2,15 @@
 use quorate_ports::{
     LeaseIdentity, Leases, NodeHost, Nonce, PreemptedHolder, SharedDir, TransportError,
 };
-use quorate_schedule::votes_to_prove_free;
+use quorate_schedule::{required_votes, votes_to_prove_free};
 use std::{sync::Arc, time::Duration};
 use tokio::{task::JoinSet, time::timeout};
 
 /// A node that has not answered within this time is ignored.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How long to wait for the next answer once the lease is known to be free.
+const WAIT_WHEN_FREE: Duration = Duration::from_secs(3);
 
 type HoldersResult = Result<Vec<LeaseIdentity>, TransportError>;
 
@@ -26,31 +29,43 @@ fn spawn_queries(
     queries
 }
 
-/// Asks the lease nodes for other jobs that hold the lease or recently held it. Also returns the
-/// holders that this job preempted earlier. Stops waiting for slow nodes once it is certain that
-/// there is no other holder.
+/// What the lease nodes know of other jobs.
+pub struct OtherHolders {
+    /// The other jobs that hold the lease or recently held it.
+    pub jobs: Vec<LeaseIdentity>,
+    /// None of them holds the lease, but their entries may keep this job from getting it.
+    pub is_free: bool,
+    /// The holders that this job preempted earlier.
+    pub preempted: Vec<PreemptedHolder>,
+}
+
+/// Asks the lease nodes for other jobs. Stops waiting for slow nodes once enough nodes would grant
+/// the lease, or soon after it is certain that no other job holds it.
 pub async fn other_lease_holders(
     leases: Arc<dyn Leases>,
     nodes: Vec<NodeHost>,
     shared_dir: SharedDir,
     own_nonce: Nonce,
-) -> (Vec<LeaseIdentity>, Vec<PreemptedHolder>) {
-    let (enough, mut clear, mut found) = (votes_to_prove_free(nodes.len()), 0, Vec::new());
+) -> OtherHolders {
+    let (to_prove_free, to_grant) = (votes_to_prove_free(nodes.len()), required_votes(nodes.len()));
+    let (mut clear, mut found) = (0, Vec::new());
     let mut queries = spawn_queries(leases, nodes, shared_dir);
-    while let Some(response) = queries.join_next().await {
+    loop {
+        let patience = if clear >= to_prove_free { WAIT_WHEN_FREE } else { QUERY_TIMEOUT };
+        let Ok(Some(response)) = timeout(patience, queries.join_next()).await else { break };
         let Ok(Some(Ok(holders))) = response else { continue };
         clear += usize::from(not_preempted(&holders).all(|identity| identity.nonce == own_nonce));
         found.extend(holders);
-        if clear >= enough {
+        if clear >= to_grant {
             found.retain(|identity| identity.nonce == own_nonce);
             break;
         }
     }
     let of_own = found.iter().filter(|identity| identity.nonce == own_nonce);
     let preempted = of_own.filter_map(|identity| identity.preempted).collect();
-    let mut others = latest_run_per_job(&found);
-    others.retain(|identity| identity.nonce != own_nonce);
-    (others, preempted)
+    let mut jobs = latest_run_per_job(&found);
+    jobs.retain(|identity| identity.nonce != own_nonce);
+    OtherHolders { jobs, is_free: clear >= to_prove_free, preempted }
 }
 
 /// Returns the holders that nobody has preempted. The entry of a preempted job may remain for a

@@ -19,6 +19,8 @@ pub(crate) type LeaseAnswerFn =
 pub(crate) struct FakeLeases {
     trace: Arc<fake::Trace>,
     pub(crate) answer: Mutex<LeaseAnswerFn>,
+    /// How long a node takes for a lease request.
+    pub(crate) delay: Mutex<Duration>,
     /// The actions that run on nodes, by their keys.
     pub(crate) runs: Mutex<BTreeMap<String, Result<Vec<RunningAction>, TransportError>>>,
 }
@@ -40,7 +42,10 @@ impl Leases for FakeLeases {
         lease: &'a Lease,
     ) -> BoxFuture<'a, Result<LeaseResponse, TransportError>> {
         Box::pin(async move {
-            sleep(Duration::from_millis(50)).await;
+            let delay = *self.delay.lock().unwrap();
+            self.trace.push(format!("requested {}", node.key));
+            sleep(delay).await;
+            self.trace.push(format!("answered {}", node.key));
             if let Some(reservation) = &lease.identity.reservation {
                 self.trace.push(format!("reserved {:?}", reservation.incomplete_nodes));
             }
@@ -125,7 +130,8 @@ pub(crate) fn leased_job_with(
 ) -> (RunnerEnv, Arc<FakeLeases>) {
     let mut env = RunnerEnv::new(nodes, policy, run_true_once());
     let (answer, runs) = (Mutex::new(answer), Mutex::default());
-    let leases = Arc::new(FakeLeases { trace: env.trace.clone(), answer, runs });
+    let delay = Mutex::new(Duration::from_millis(50));
+    let leases = Arc::new(FakeLeases { trace: env.trace.clone(), answer, delay, runs });
     let shared_dir = SharedDir { cluster: "c".into(), dir: None };
     let identity = LeaseIdentity {
         holder: anna(),

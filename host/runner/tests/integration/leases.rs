@@ -52,6 +52,21 @@ async fn free_lease_adds_no_delay() {
     );
 }
 
+/// A request that a node ran after the release would lock the cluster again.
+#[tokio::test(start_paused = true)]
+async fn release_waits_for_a_renewal_under_way() {
+    let (env, leases) = leased_job(3, Box::new(|_| Ok(LeaseResponse::Held(anna()))));
+    *leases.delay.lock().unwrap() = Duration::from_secs(2);
+    let stop = async {
+        env.trace.wait_for("requested ").await;
+        env.operator.instruct(Instruction::Stop);
+    };
+    assert_eq!(tokio::join!(env.drive(), stop).0, Ok(Some(JobEnd::Stopped { left: 3 })));
+    let mut steps = env.trace.all();
+    steps.retain(|step| step.contains("answered 10.0.0.1") || step.contains("released 10.0.0.1"));
+    assert!(steps.len() == 2 && steps[1].contains("released"), "{steps:?}");
+}
+
 #[tokio::test(start_paused = true)]
 async fn stolen_lease_stops_starts_and_confirms_running_node() {
     let (env, leases) = leased_job(3, Box::new(mine));

@@ -147,7 +147,15 @@ maintenance)
   fi
   list_marks
   ;;
-release) rm -f "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",* ;;
+release)
+  tick
+  set -- "$commons"/bid,"$whose",*,"$turn","$run",* "$commons"/lease,"$whose",*,"$turn","$run",*
+  # A killed run leaves its entries, and this run may end before it has replaced them.
+  for entry in "$commons"/bid,"$whose",* "$commons"/lease,"$whose",*; do
+    if counts "$entry" && [ "$made" -lt "$run" ] 2>/dev/null; then set -- "$@" "$entry"; fi
+  done
+  rm -f "$@"
+  ;;
 running)
   tick
   for fenced in $kinds; do

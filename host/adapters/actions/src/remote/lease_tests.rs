@@ -225,6 +225,16 @@ fn continued_job_reacquires_its_lease() {
 }
 
 #[test]
+fn release_removes_the_lease_of_a_killed_run() {
+    for node in nodes() {
+        let next = Lease { identity: LeaseIdentity { run: 2, ..job(1) }, ..lease(&node, 1) };
+        assert_granted(&node, &request_lease(&node, &lease(&node, 1)), 600);
+        lines(&node, release(&next).unwrap());
+        assert_granted(&node, &request_lease(&node, &lease(&node, 2)), 600);
+    }
+}
+
+#[test]
 fn expired_lease_stays_expired_despite_pid_reuse() {
     let stat = fs::read_to_string("/proc/1/stat").unwrap();
     let began = stat.rsplit(") ").next().unwrap().split(' ').nth(19).unwrap();
