@@ -156,14 +156,18 @@ impl Router {
         };
         self.fail_if_certain(node, &failure, proof)?;
         let asked_at = Instant::now();
-        let answer = by_nodetool().await.inspect_err(|error| match (&failure, error.kind) {
-            (Failure::PortClosed, ClusterErrorKind::Stopped) => {
-                host.record().confirm(Outage::Stopped)
+        let answer = by_nodetool().await.map_err(|error| {
+            match (&failure, error.kind) {
+                (Failure::PortClosed, ClusterErrorKind::Stopped) => {
+                    host.record().confirm(Outage::Stopped)
+                }
+                (Failure::PortClosed | Failure::Starting, ClusterErrorKind::Starting) => {
+                    host.record().confirm(Outage::Starting)
+                }
+                _ => host.record().forget_evidence(),
             }
-            (Failure::PortClosed | Failure::Starting, ClusterErrorKind::Starting) => {
-                host.record().confirm(Outage::Starting)
-            }
-            _ => host.record().forget_evidence(),
+            // A confirmed outage keeps its wording, or a job would report it again and again.
+            self.fail_if_certain(node, &failure, proof).err().unwrap_or(error)
         })?;
         host.record().forget_evidence();
         let delay = asked_at.elapsed().saturating_sub(USUAL_NODETOOL_TIME);

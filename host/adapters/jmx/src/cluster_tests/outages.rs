@@ -32,6 +32,18 @@ async fn restart_starts_only_the_check_of_nodetool() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn stop_keeps_its_message_when_nodetool_confirms_it() {
+    let test = Fixture::new();
+    test.poll().await.unwrap();
+    test.node.server.stop();
+    test.nodetool.set(Err(Stopped));
+    let message = async || test.cluster.poll_own_state(&test.host).await.unwrap_err().message;
+    let (first, starts) = (message().await, test.nodetool.starts());
+    pass_seconds(30).await;
+    assert_eq!((message().await, test.nodetool.starts()), (first, starts + 1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn failed_tunnel_is_not_a_stop() {
     let lost =
         DialError::SshLost { message: "lost".into(), hint: String::new(), is_refused: false };
