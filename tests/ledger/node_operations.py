@@ -15,8 +15,7 @@ class Restart(Operation):
         self.managed = self.bed.nodes
         return ["restart"]
 
-    def on_stall(self) -> None:
-        """On a machine with several servers, quorate cannot tell that one has died before its first look."""
+    def on_unseen_process(self) -> None:
         for node in self.bed.nodes:
             node.service("start")
 

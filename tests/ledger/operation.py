@@ -76,6 +76,9 @@ class Operation:
         """Follows the manual when the job reports a stall."""
         raise AssertionError(f"the job stalls, and the manual has no step for that: {self.bed.console.current.tail()}")
 
+    def on_unseen_process(self) -> None:
+        """Reacts to a long wait for a node whose process quorate cannot tell from the machine's other servers."""
+
     def abort(self) -> None:
         """Follows the manual's steps for ending the work that goes on in Cassandra without quorate."""
 

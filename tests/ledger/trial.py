@@ -18,7 +18,8 @@ from tests.ledger.operation import Moment, Operation
 from tests.ledger.testbed import Testbed
 
 MAX_PAUSES = 3
-STALL = "no byte was streamed for over|quorate cannot see whether its process runs"
+STALL = "no byte was streamed for over"
+UNSEEN_PROCESS = "quorate cannot see whether its process runs"
 
 
 class LogWatch:
@@ -47,7 +48,7 @@ class Trial:
         self.moment = moment
         self.has_struck = False
         self.logs = LogWatch([])
-        self.stalls: set[str] = set()
+        self.warnings: set[str] = set()
 
     def run(self) -> checker.Verdict:
         bed, operation = self.bed, self.operation
@@ -109,10 +110,12 @@ class Trial:
     def watch(self, run: Running) -> None:
         if self.fault and not self.has_struck and (mover := self.logs.find(self.moment)):
             self.strike(mover, run)
-        elif stalls := set(run.matching(STALL)) - self.stalls:
-            say(f"stall: {' / '.join(stalls)}")
-            self.stalls |= stalls
-            self.operation.on_stall()
+            return
+        for pattern, react in (STALL, self.operation.on_stall), (UNSEEN_PROCESS, self.operation.on_unseen_process):
+            if warnings := set(run.matching(pattern)) - self.warnings:
+                say(f"warning: {' / '.join(warnings)}")
+                self.warnings |= warnings
+                react()
 
     def strike(self, mover: Node, run: Running) -> None:
         peers = [node for node in self.bed.cluster.all_nodes if node is not mover and node.pid()]
