@@ -154,14 +154,24 @@ func (o Output) LastLine() string {
 	return lastLine(string(o.Head) + string(o.Tail))
 }
 
+func isStackFrame(line string) bool {
+	line = strings.TrimSpace(line)
+	return strings.HasPrefix(line, "at ") && strings.HasSuffix(line, ")") ||
+		strings.HasPrefix(line, "... ") && strings.HasSuffix(line, " more")
+}
+
 // lastLine is the last line that isn't blank, without control characters, of 200 characters at most.
-// systemd's closing "See … for details." is ignored if another line comes before it.
+// systemd's closing "See … for details." is ignored if another line comes before it, and so are the
+// frames of a Java stack trace.
 func lastLine(text string) string {
 	lines := slices.DeleteFunc(strings.Split(told(text), "\n"), func(line string) bool {
 		return strings.TrimSpace(line) == ""
 	})
 	if len(lines) == 0 {
 		return ""
+	}
+	if others := slices.DeleteFunc(slices.Clone(lines), isStackFrame); len(others) > 0 {
+		lines = others
 	}
 	last := strings.TrimSpace(lines[len(lines)-1])
 	if len(lines) > 1 && strings.HasPrefix(last, "See ") && strings.HasSuffix(last, " for details.") {

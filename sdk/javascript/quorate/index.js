@@ -98,7 +98,9 @@ export class Output {
 }
 
 export function lastLine(text) {
-  const [last = '', before] = text.split('\n').map((one) => one.trim()).filter((one) => one).reverse();
+  const lines = text.split('\n').map((one) => one.trim()).filter((one) => one).reverse();
+  // The frames of a Java stack trace say less than its exception.
+  const [last = lines[0] ?? '', before] = lines.filter((one) => !/^(at .*\)|\.\.\. .* more)$/.test(one));
   const line = before && last.startsWith('See ') && last.endsWith(' for details.') ? before : last;
   return [...line.replace(/[\x00-\x1f\x7f-\x9f]/g, '')].slice(0, 200).join('');
 }

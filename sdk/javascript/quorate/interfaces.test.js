@@ -94,6 +94,11 @@ test("the last line skips systemd's pointer", () => {
   assert.deepEqual([lastLine(`Access denied\n${pointer}\n`), lastLine(pointer)], ['Access denied', pointer]);
 });
 
+test('the last line skips stack frames', () => {
+  const trace = 'java.io.IOError: full\n\tat a.B.c(B.java:1)\n\t... 3 more\n';
+  assert.deepEqual([lastLine(trace), lastLine('\tat a.B.c()')], ['java.io.IOError: full', 'at a.B.c()']);
+});
+
 test('readPeer returns bytes and checks its limit', () => {
   const node = new Scripted(['peer-read n2 /a', 'a']).node();
   assert.deepEqual(node.readPeer('n2', '/a', 9), Uint8Array.of(97));

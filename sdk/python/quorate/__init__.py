@@ -154,10 +154,17 @@ class NodeFacts:
         return self.state.startswith("U")
 
 
+def _is_stack_frame(line: str) -> bool:
+    is_frame = line.startswith("at ") and line.endswith(")")
+    return is_frame or (line.startswith("... ") and line.endswith(" more"))
+
+
 def last_line(text: str) -> str:
     """The last line that isn't blank, without control characters, of 200 characters at most.
-    systemd's closing "See … for details." is ignored if another line comes before it."""
+    systemd's closing "See … for details." is ignored if another line comes before it, and so are
+    the frames of a Java stack trace."""
     lines = [line.strip() for line in text.split("\n") if line.strip()] or [""]
+    lines = [line for line in lines if not _is_stack_frame(line)] or lines[-1:]
     is_pointer = lines[-1].startswith("See ") and lines[-1].endswith(" for details.")
     line = lines[-2] if is_pointer and len(lines) > 1 else lines[-1]
     return "".join(c for c in line if c >= " " and not "\x7f" <= c <= "\x9f")[:200]

@@ -152,6 +152,11 @@ class NodeCalls(unittest.TestCase):
         self.assertEqual(Scripted().node().context["stage"], "main")
         self.assertEqual(Scripted().node_in("repair").context["stage"], "repair")
 
+    def test_last_line_skips_stack_frames(self) -> None:
+        trace = "java.io.IOError: full\n\tat a.B.c(B.java:1)\n\t... 3 more\n"
+        self.assertEqual(last_line(trace), "java.io.IOError: full")
+        self.assertEqual(last_line("\tat a.B.c()"), "at a.B.c()")
+
     def test_last_line_skips_systemd_pointer(self) -> None:
         pointer = "See system logs for details."
         self.assertEqual(last_line(f"Access denied\n{pointer}\n"), "Access denied")

@@ -68,7 +68,8 @@ impl Output {
     }
 
     /// Returns the last non-blank line, without control characters and cut after 200 characters.
-    /// systemd's closing "See … for details." is ignored if another line comes before it.
+    /// systemd's closing "See … for details." is ignored if another line comes before it, and so
+    /// are the frames of a Java stack trace.
     pub fn last_line(&self) -> Option<String> {
         match self.is_truncated() && !self.tail.is_empty() {
             true => last_line(&String::from_utf8_lossy(&self.tail)),
@@ -84,11 +85,17 @@ impl Output {
 
 fn last_line(text: &str) -> Option<String> {
     let mut lines = text.lines().map(str::trim).rev().filter(|line| !line.is_empty());
-    let last = lines.next()?;
+    let very_last = lines.clone().next()?;
+    let last = lines.find(|line| !is_stack_frame(line)).unwrap_or(very_last);
     let is_pointer = last.starts_with("See ") && last.ends_with(" for details.");
     let line = lines.next().filter(|_| is_pointer).unwrap_or(last);
     let line: String = line.chars().filter(|c| !c.is_control()).take(200).collect();
     (!line.is_empty()).then_some(line)
+}
+
+fn is_stack_frame(line: &str) -> bool {
+    line.starts_with("at ") && line.ends_with(')')
+        || line.starts_with("... ") && line.ends_with(" more")
 }
 
 /// An action that has exited, successfully or not.
@@ -224,6 +231,13 @@ mod tests {
             assert_eq!(both.last_line().as_deref(), Some(reason));
             assert_eq!(Output::whole(pointer).last_line().as_deref(), Some(pointer));
         }
+    }
+
+    #[test]
+    fn exception_before_its_stack_frames_is_the_last_line() {
+        let trace = "error: full\njava.io.IOError: full\n\tat a.B.c(B.java:1)\n\t... 3 more\n";
+        assert_eq!(Output::whole(trace).last_line().as_deref(), Some("java.io.IOError: full"));
+        assert_eq!(Output::whole("\tat a.B.c()").last_line().as_deref(), Some("at a.B.c()"));
     }
 
     #[test]

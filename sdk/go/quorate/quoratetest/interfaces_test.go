@@ -126,6 +126,12 @@ func TestErrorHasTitleAndSkipsSystemdPointer(t *testing.T) {
 	assertEqual(t, err.Error(), "stop: exit status 1: Access denied")
 }
 
+func TestErrorSkipsStackFrames(t *testing.T) {
+	thrown := Exited(2, "java.io.IOError: full\n\tat a.B.c(B.java:1)\n\t... 3 more\n")
+	_, err := nodeOn(Script(t, Reply{Call: "shell a", Finished: thrown})).Shell("a").Titled("flush").Check()
+	assertEqual(t, err.Error(), "flush: exit status 2: java.io.IOError: full")
+}
+
 func TestReadPeerReturnsBytesAndChecksPath(t *testing.T) {
 	node := nodeOn(Script(t, Reply{Call: "peer-read n2 /a", Value: []byte{0xff}}))
 	assertEqual(t, must(quorate.ReadPeer(node, "n2", "/a", 9)), []byte{0xff})
