@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 from oracle import KEYSPACE, ROWS, TABLE, Oracle
+from quorate import JOB_TIMEOUT
 
 from tests.machines.machine import DATA as DATA_DIRECTORY
 from tests.machines.machine import Machine
@@ -115,7 +116,12 @@ def check_damaged_rows_are_dropped(oracle: Oracle, node: Machine, sstable: Path)
 def repair_brings_back_what_an_online_scrub_dropped(bed: Testbed) -> None:
     node, table = bed.nodes[0], table_of("online")
     oracle, sstable = damage_rows(bed, node, "online")
-    bed.perform("scrub", *table, on=node)
+    with bed.start("scrub", *table, on=node) as run:
+        code = run.ended(JOB_TIMEOUT)
+    # From 5.0, Cassandra may fail after it has dropped the rest of the damaged SSTable.
+    if code != 0:
+        assert run.matching("dropped all rows after the damage"), run.tail()
+        bed.quorate.call("continue", "last", "--retry-failed")
     check_damaged_rows_are_dropped(oracle, node, sstable)
     with bed.harmless("repair"):
         bed.perform("repair", *table, "--segments", "1")

@@ -4,15 +4,19 @@ use crate::{
     options::ScrubOptions,
     table::{TableFiles, repair_table, start, start_after_failure, stays_out, stop},
 };
-use quorate_lifecycle::{StartLimit, TableChoice};
+use quorate_lifecycle::{Line, Release, StartLimit, TableChoice};
 use quorate_repair::embedded::{SegmentHost, forget_segments};
 use quorate_sdk::{
-    Args, Failure, Files, Finished, Host, NODETOOL_CALL, Node, Nodetool, OnLost, Outcome, Replicas,
-    ResultNote, Script, ServiceControl,
+    Args, Failure, Files, Finished, Host, NODETOOL_CALL, Node, Nodetool, OnLost, Outcome, Remedy,
+    Replicas, ResultNote, Script, ServiceControl,
 };
 
 /// The pause between polls of a scrub, which may last for days.
 const POLL_MS: u64 = 60_000;
+
+const DROPPED_REST: &str = "Cassandra has dropped all rows after the damage in one SSTable, and has \
+                            stopped the scrub. Retry for the other SSTables, then repair this \
+                            node. Until then, keep the snapshot pre-scrub-*";
 
 pub(crate) fn online<H: Host + Nodetool + Replicas + Script>(
     node: &Node<H>,
@@ -23,11 +27,35 @@ pub(crate) fn online<H: Host + Nodetool + Replicas + Script>(
         // nodetool may reach a wrong name only after days.
         check_names(node, options)?;
     }
+    check_replicas(node, options)?;
     for keyspace in &keyspaces {
         scrub_keyspace(node, options, keyspace)
             .map_err(|failure| explain(node, options, failure))?;
     }
     Ok(scrubbed_outcome(node, options))
+}
+
+/// Refuses an online scrub that could drop readable rows which no repair brings back. From 5.0, its
+/// throttled reader (`WrappingRebufferer`) cannot go on after a damaged chunk, and the rest of the
+/// SSTable is dropped. sstablescrub has no throttle.
+pub(crate) fn check_replicas(
+    node: &Node<impl Host + Replicas + Script>,
+    options: &ScrubOptions,
+) -> Result<(), Failure> {
+    if Release::of(node.facts()).is_ok_and(|release| release.line() < Line(5, 0)) {
+        return Ok(());
+    }
+    for keyspace in options.choice.keyspaces() {
+        if !is_replicated(node, &keyspace)? {
+            check_names(node, options)?;
+            let why = format!(
+                "{keyspace} has only one replica, and from Cassandra 5.0 an online scrub can drop \
+                 undamaged rows too; use --mode offline"
+            );
+            return Err(Failure::new("refused", why).with_remedy(Remedy::CorrectArgument));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a chosen name that the running Cassandra lacks, with the code `usage`.
@@ -71,6 +99,10 @@ fn scrub_keyspace<H: Host + Nodetool + Replicas>(
     };
     let failure = match keeps_counters {
         true => failure.because("only --mode offline can drop damaged counters that have replicas"),
+        false => failure,
+    };
+    let failure = match failure.message.contains("Buffer holder has not been acquired") {
+        true => Failure::new("exit", DROPPED_REST),
         false => failure,
     };
     // The server's scrub outlives its nodetool, and the node stays busy for that long.

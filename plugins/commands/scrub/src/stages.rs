@@ -191,7 +191,8 @@ pub fn run<H: BootstrapHost + SegmentHost + ServiceControl>(
             Ok(Outcome::done("found the files, and all other nodes are up"))
         }
         (ScrubMode::Online, ScrubStage::Check) => {
-            rewrite::check_names(node, &options).map(|()| Outcome::done("found the tables"))
+            rewrite::check_names(node, &options)?;
+            rewrite::check_replicas(node, &options).map(|()| Outcome::done("found the tables"))
         }
         (ScrubMode::Replace, ScrubStage::Check)
         | (_, ScrubStage::Seeds | ScrubStage::Replace | ScrubStage::SeedsAgain) => {

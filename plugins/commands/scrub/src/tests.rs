@@ -32,6 +32,11 @@ fn run_on(host: &Scripted, mode: &str, attempt: u32) -> Result<Outcome, Failure>
     end
 }
 
+fn online_node_of_4_1(host: &Scripted) -> Node<Scripted> {
+    let facts = NodeFacts { version: Some("4.1.9".into()), ..facts("UN") };
+    Node::new(host.clone(), facts, host.node_in("online", "UN").context().clone())
+}
+
 fn up() -> Reply {
     Reply::Node(facts("UN"))
 }
@@ -224,7 +229,8 @@ fn cassandra_is_started_only_when_sstablescrub_has_ended() {
 #[test]
 fn waits_for_online_scrub_after_lost_nodetool() {
     let stats = |text| ("nodetool compactionstats", printed(text));
-    let scrub = |reply| vec![stats(""), ("nodetool scrub -j 1 shop orders", reply)];
+    let scrub =
+        |reply| [replicas(3), vec![stats(""), ("nodetool scrub -j 1 shop orders", reply)]].concat();
     run_stage("online", 1, &[scrub(ok())]).unwrap();
     let aborted = scrub(printed("Aborted scrubbing for at least one table in keyspace shop"));
     run_stage("online", 1, &[aborted, vec![stats("")], listed("shop.orders")]).unwrap_err();
@@ -327,7 +333,7 @@ fn serving_node_drops_no_replicated_counter() {
     {
         let calls = vec![idle(), (line, exit(2, "corrupt")), idle()];
         let host = Scripted::new([replicas(count), calls, listed("shop.orders")].concat());
-        let failure = run(&host.node_in("online", "UN"), &args).unwrap_err();
+        let failure = run(&online_node_of_4_1(&host), &args).unwrap_err();
         assert_eq!(failure.message.contains("--mode offline"), count > 1, "{failure}");
         host.assert_finished();
     }
@@ -422,8 +428,29 @@ fn only_mode_online_takes_several_tables() {
 fn failed_online_scrub_names_a_near_table() {
     let idle = || ("nodetool compactionstats", ok());
     let scrub = vec![idle(), ("nodetool scrub -j 1 shop orders", exit(1, "Unknown")), idle()];
-    let failure = run_stage("online", 1, &[scrub, listed("shop.order\n")]).unwrap_err();
+    let failure =
+        run_stage("online", 1, &[replicas(3), scrub, listed("shop.order\n")]).unwrap_err();
     assert!(failure.message.ends_with("did you mean shop.order?"), "{failure}");
+}
+
+#[test]
+fn online_scrub_of_the_only_replica_is_refused_from_5_0() {
+    let calls = [replicas(1), listed("shop.orders")];
+    let failure = run_stage("online", 1, &calls).unwrap_err();
+    assert!(failure.message.ends_with("use --mode offline"), "{failure}");
+    let host = Scripted::new([listed("shop.orders"), calls.concat()].concat());
+    let args = Args::new(arguments(json!({"mode": "online"})));
+    assert_eq!(run(&host.node_in("check", "UN"), &args).unwrap_err().message, failure.message);
+}
+
+#[test]
+fn online_scrub_says_when_it_dropped_the_rest_of_an_sstable() {
+    let idle = || ("nodetool compactionstats", ok());
+    let trace =
+        "java.lang.AssertionError: Buffer holder has not been acquired\n\tat a.B.c(B.java:1)";
+    let scrub = vec![idle(), ("nodetool scrub -j 1 shop orders", exit(2, trace)), idle()];
+    let failure = run_stage("online", 1, &[replicas(3), scrub, listed("shop.orders")]).unwrap_err();
+    assert!(failure.message.contains("then repair this node"), "{failure}");
 }
 
 #[test]
@@ -442,7 +469,7 @@ fn online_scrub_calls_nodetool_for_each_keyspace() {
     let host = Scripted::new([listed("shop.a\nshop.b\nsystem.local\n"), shop, system].concat());
     let names = ["shop.a", "system", "shop.b"];
     let given = arguments(json!({"mode": "online", "keyspace-name": null, "table": names}));
-    run(&host.node_in("online", "UN"), &Args::new(given)).unwrap();
+    run(&online_node_of_4_1(&host), &Args::new(given)).unwrap();
     host.assert_finished();
 }
 
