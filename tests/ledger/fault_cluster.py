@@ -127,10 +127,15 @@ def group_of(node: Node) -> int:
 
 
 @contextlib.contextmanager
-def link_cut(one: Node, other: Node) -> Iterator[None]:
+def link_cut(one: Node, other: Node, allows_new_connections: bool = False) -> Iterator[None]:
     """Drops the packets between two servers. Clients, SSH and nodetool still reach both."""
+    ports = f"tcp dport {STORAGE_PORT}"
+    if allows_new_connections:
+        connections = run("ss", "-Htn", "state", "established", f"dport = :{STORAGE_PORT}").splitlines()
+        open_ports = {line.split()[2].rpartition(":")[2] for line in connections}
+        ports += f" tcp sport {{ {', '.join(open_ports)} }}"
     rules = [
-        f"meta skgid {group_of(source)} ip daddr {target} tcp dport {STORAGE_PORT} drop"
+        f"meta skgid {group_of(source)} ip daddr {target} {ports} drop"
         for source, target in ((one, other), (other, one))
     ]
     lines = ["table ip cut {", "chain out {", "type filter hook output priority 0", *rules, "}", "}", ""]

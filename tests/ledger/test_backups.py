@@ -273,9 +273,9 @@ def test_hung_repair_ends_without_a_restart(bed):
         while not logs.find(Moment.STREAM):
             assert run.process.poll() is None, run.tail()
             time.sleep(0.05)
-        # Files get connections of their own. Until those are open, a cut fails the stream.
         wait_for("the first bytes", lambda: "sent to" in coordinator.tell("netstats"))
-        with link_cut(coordinator, lagging):
+        # Cassandra may open another connection for any file. If it cannot, the stream fails and does not hang.
+        with link_cut(coordinator, lagging, allows_new_connections=True):
             run.until("ending the hung repair", 240)
             wait_for("Cassandra to end the repair", lambda: coordinator.count_logged(ended) > earlier, 60)
         limit_streams(bed, 0)
