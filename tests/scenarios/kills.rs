@@ -257,9 +257,12 @@ async fn backup_uploads_once_and_restore_loads_once() {
     env.shutdown_unharmed().await;
 }
 
-/// Each node imports over JMX. The plugin repeats an import whose answer the kill has lost, and
-/// that takes only the files that are left.
+/// Over JMX, the plugin repeats an import whose answer the kill has lost, and that takes only the
+/// files that are left. A nodetool outlives the kill, so it runs once.
 fn assert_only_lost_imports_repeat(env: &TestEnv) {
+    if !env.jmx_flags.is_empty() {
+        return env.assert_each_ran("import", 1);
+    }
     env.assert_each_ran("import", 0);
     let imports = [0, 1].map(|node| env.sim.reads_of(node, "import"));
     assert!(matches!(imports, [2, 1 | 2] | [1, 2]), "{imports:?}");
