@@ -62,7 +62,8 @@ def outage_holds_the_drain(cluster: Cluster, quorate: Quorate) -> None:
             gate.touch()
         say(run.until(rf"{re.escape(target.address)} .*waiting.*{re.escape(neighbour.address)}\b", 120))
         assert target.pid() == before and not is_drained(target), f"{target} went down too: {run.tail()}"
-        cluster.restore()
+        # `cluster.restore` would also restart the target, whose CQL port is closed.
+        neighbour.service("start")
         run.succeeds(RESTART_TIMEOUT)
     assert target.pid() not in (None, before), f"{target} was not restarted"
 
