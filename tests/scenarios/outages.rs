@@ -112,6 +112,24 @@ async fn copy_does_not_repeat_a_later_attempt() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_copy_leaves_a_restarted_node_serving() {
+    let ((env, mut first), there) =
+        (restart_beside_a_death("disablebinary").await, home_with_shared_cache());
+    first.wait_for_line("to open the CQL port while blocked").await;
+    let (job, file) = (first.job_id(), env.home.path().join("job").display().to_string());
+    first.child.kill().await.unwrap();
+    env.run_cli(&["jobs", "export", &job, &file, "--copy"]).await.code(0);
+    env.sim.start_node(1);
+    env.run_cli(&["continue", &job]).await.code(0);
+
+    wait_for_exit(spawn_in(there.path(), &["jobs", "import", &file])).await.code(0);
+    let output = wait_for_exit(spawn_in(there.path(), &["continue", &job])).await;
+    output.code(1).assert_stdout("another copy of this job has already worked on this node");
+    assert!(env.sim.serves_clients(0));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn job_outside_its_window_blocks_no_other_job() {
     let env = TestEnv::new(1, 3, 1).await;
     let (home, node) = (env.home.path().display(), address(&env, 0));

@@ -262,6 +262,9 @@ class Failover(Crashes):
         wait_for("the jobs to end", lambda: all(task["state"] == "blocked" for task in self.unfinished()), 2 * PATIENCE)
         self.check_nothing_ran_twice()
         assert not any((node / "down").exists() for node in self.nodes), "a node was left down"
+        for node in self.nodes:
+            generation = (node / "generation").read_text().strip()
+            assert not (node / f"closed.{generation}").exists(), f"the CQL port of {node.name} was left closed"
         for task in self.unfinished():
             self.admin.request("POST", f"tasks/{task['id']}/instructions", {"instruction": "cancel"}).expect(200)
 

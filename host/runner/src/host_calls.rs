@@ -197,6 +197,7 @@ impl NodeCalls {
             access: access.clone(),
             link: link.clone(),
             log: log.clone(),
+            found_serving: false.into(),
         };
         let admission = AdmissionControl {
             state: state.clone(),

@@ -438,6 +438,7 @@ impl ActionRunner {
         // If the write fails, the job ends anyway.
         let _ =
             self.log.write(vec![Record::Finished { action, node: self.access.node, close }]).await;
+        self.admission.hold.restore_port().await;
         self.link.end_run(DriverMessage::AbortRun(self.access.node, NodeRun::TAKEN, text)).await
     }
 

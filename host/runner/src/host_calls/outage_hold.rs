@@ -14,7 +14,13 @@ use super::{
 };
 use quorate_ports::{CallError, ClusterErrorKind, LogLevel};
 use quorate_schedule::JobEvent;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 use tokio::{sync::oneshot, time::sleep};
 
 /// The first and the longest pause between two probes of a held node. Each may start a JVM.
@@ -49,6 +55,8 @@ pub(super) struct OutageHold {
     pub(super) access: Arc<NodeAccess>,
     pub(super) link: DriverLink,
     pub(super) log: Arc<CallLog>,
+    /// The node served clients when the last hold began.
+    pub(super) found_serving: AtomicBool,
 }
 
 impl OutageHold {
@@ -65,6 +73,7 @@ impl OutageHold {
         let closed_by = self.state.port_closed_by();
         // An earlier process may have opened the port.
         let mut may_be_open = state == CassandraState::Serving;
+        self.found_serving.store(may_be_open, Ordering::Relaxed);
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
@@ -85,8 +94,7 @@ impl OutageHold {
                     }
                     Err(why) if !stays_closed => {
                         stays_closed = true;
-                        self.log
-                            .message(LogLevel::Warn, format!("the CQL port stays closed: {why}"));
+                        self.warn_of_closed_port(&why);
                     }
                     Err(_) => {}
                 }
@@ -114,6 +122,22 @@ impl OutageHold {
             self.switch_port(&args, "close the CQL port again").await;
         }
         Ok(false)
+    }
+
+    /// Opens the CQL port if a hold found it open and closed it. This is for a run that turns out
+    /// to be an old copy: none of its actions can start, so its command cannot open the port.
+    pub(super) async fn restore_port(&self) {
+        if !self.found_serving.load(Ordering::Relaxed) || self.state.port_closed_by().is_none() {
+            return;
+        }
+        match cql_port::require_was_open(&self.access).await {
+            Ok(()) => self.switch_port(&["enablebinary".into()], "open the CQL port again").await,
+            Err(why) => self.warn_of_closed_port(&why),
+        }
+    }
+
+    fn warn_of_closed_port(&self, why: &str) {
+        self.log.message(LogLevel::Warn, format!("the CQL port stays closed: {why}"));
     }
 
     async fn probe_cassandra(&self) -> CassandraState {
