@@ -132,6 +132,10 @@ type PlanContext struct {
 
 	// The keys of the new hosts that were not in the ring when the job was created.
 	NewHosts []string `json:"new-hosts"`
+	// The `replication` map of each keyspace that has replicas.
+	Replication map[string]map[string]string `json:"replication"`
+	// The plan is for the checks of a dry run. Only a command with `dry-run-stages` gets this call.
+	DryRun bool `json:"dry-run"`
 }
 
 // StrategyManifest is what a strategy says of itself.

@@ -19,6 +19,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"component/quorate/contract"
 )
 
 // Outcome is how a run ended well: made by Done and Skipped.
@@ -109,6 +111,8 @@ type Context struct {
 	CreatedMS int64 `json:"created-ms"`
 	// The keys of all targets of the job, in a stage with `once`. Other runs call Results.Targets.
 	Targets []string `json:"targets"`
+	// Set if the command runs as a health check of another job.
+	HealthCheck *contract.HealthCheckContext `json:"health-check"`
 }
 
 // Options are what belongs to an action beside its program.

@@ -111,6 +111,10 @@ export interface PlanContext {
   nodes: NodeFacts[];
   targets: string[];
   newHosts: string[];
+  /** The `replication` map of each keyspace that has replicas. */
+  replication?: Record<string, Record<string, string>>;
+  /** The plan is for the checks of a dry run. Only a command with `dryRunStages` gets this call. */
+  dryRun?: boolean;
 }
 
 /** How a run ended well. */
