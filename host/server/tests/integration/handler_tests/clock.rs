@@ -32,7 +32,7 @@ fn schedule_survives_a_clock_that_was_ahead() {
     let right = next_run(&admin);
     clock.set_days_ahead(3_000);
     wait_for("the alarm", || admin.has_alarm("clock"));
-    if std::env::var_os("QUORATE_TEST_POSTGRES").is_some() {
+    if server.uses_postgres() {
         // The server keeps the database's time.
         assert_eq!(next_run(&admin), right);
         clock.set_days_ahead(0);

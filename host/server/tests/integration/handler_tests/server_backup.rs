@@ -149,9 +149,13 @@ fn schedule_alarms_and_removes_only_its_own() {
     assert!([1, 3, 4].iter().all(|index| names().contains(&planted[*index])));
     assert_eq!(names().len(), 4);
 
-    server.write_secret("password-key", "made by the server");
-    let admin = server.restart();
-    wait_for("the key's alarm", || admin.get("alarms").to_string().contains("--backup-key-from"));
+    // Servers on PostgreSQL make no key of their own.
+    if !server.uses_postgres() {
+        server.write_secret("password-key", "made by the server");
+        let admin = server.restart();
+        let alarms = || admin.get("alarms").to_string();
+        wait_for("the key's alarm", || alarms().contains("--backup-key-from"));
+    }
 }
 
 #[test]

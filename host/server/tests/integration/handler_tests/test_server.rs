@@ -228,6 +228,10 @@ impl TestServer {
         seed
     }
 
+    pub(super) fn uses_postgres(&self) -> bool {
+        self.options.shared.is_some()
+    }
+
     /// Advances the server's timers, but not its wall clock.
     pub(super) fn skip_seconds(&self, seconds: u64) {
         let (sender, skipped) = mpsc::channel();
