@@ -274,7 +274,7 @@ def test_hung_repair_ends_without_a_restart(bed):
             assert run.process.poll() is None, run.tail()
             time.sleep(0.05)
         wait_for("the first bytes", lambda: "sent to" in coordinator.tell("netstats"))
-        # Cassandra may open another connection for any file. Without it, the stream would fail.
+        # Cassandra may open a new connection for any file. A blocked one would fail the stream.
         with link_cut(coordinator, lagging, allows_new_connections=True):
             run.until("ending the hung repair", 240)
             wait_for("Cassandra to end the repair", lambda: coordinator.count_logged(ended) > earlier, 60)
