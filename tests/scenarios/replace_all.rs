@@ -3,7 +3,7 @@ use crate::procedure_helpers::per_node;
 use crate::provider_helpers::TestProvider;
 use crate::test_env::TestEnv;
 use quorate_sim::{
-    NodetoolFault,
+    NodetoolFault, ProcessPhase,
     SimRelease::{V4_1_9, V5_0_4},
     SimSpec,
 };
@@ -149,8 +149,10 @@ async fn printed_steps_bring_the_old_node_back() {
     let cancel = format!("cancel {}", failed.job_id());
     failed.assert_stdout(&format!("`quorate {cancel}`")).assert_stdout(&format!("remove {BLOCK}"));
     env.sim.start_node(2);
-    env.wait_until(|sim| std::fs::read_to_string(sim.disk(2).log()).unwrap().contains(BLOCK)).await;
-    assert!(!env.sim.is_live(2) && !env.sim.is_service_enabled(2));
+    // The log has the error before the process ends, and until then another start does nothing.
+    env.wait_until(|sim| sim.phase(2) == ProcessPhase::Down).await;
+    assert!(std::fs::read_to_string(env.sim.disk(2).log()).unwrap().contains(BLOCK));
+    assert!(!env.sim.is_service_enabled(2));
 
     env.sim.stop_node(3);
     assert_eq!(env.sim.ring(), [0, 1, 2]);
