@@ -55,7 +55,7 @@ pub(super) struct OutageHold {
     pub(super) access: Arc<NodeAccess>,
     pub(super) link: DriverLink,
     pub(super) log: Arc<CallLog>,
-    /// The node served clients when the last hold began.
+    /// The node served clients when one of the run's holds began.
     pub(super) found_serving: AtomicBool,
 }
 
@@ -73,7 +73,7 @@ impl OutageHold {
         let closed_by = self.state.port_closed_by();
         // An earlier process may have opened the port.
         let mut may_be_open = state == CassandraState::Serving;
-        self.found_serving.store(may_be_open, Ordering::Relaxed);
+        self.found_serving.fetch_or(may_be_open, Ordering::Relaxed);
         // After a crash the next round usually readmits the node, so that wait is not yet a hold.
         let (mut is_held, mut pause) = (self.link.must_ask(self.access.node), FIRST_PAUSE);
         if is_held {
@@ -83,15 +83,8 @@ impl OutageHold {
         let mut stays_closed = false;
         loop {
             if is_held && closed_by.is_some() && state == CassandraState::NotServing {
-                match cql_port::require_was_open(&self.access).await {
-                    Ok(()) => {
-                        may_be_open = true;
-                        self.switch_port(
-                            &["enablebinary".into()],
-                            "open the CQL port while blocked",
-                        )
-                        .await;
-                    }
+                match self.open_port("open the CQL port while blocked").await {
+                    Ok(()) => may_be_open = true,
                     Err(why) if !stays_closed => {
                         stays_closed = true;
                         self.warn_of_closed_port(&why);
@@ -130,10 +123,16 @@ impl OutageHold {
         if !self.found_serving.load(Ordering::Relaxed) || self.state.port_closed_by().is_none() {
             return;
         }
-        match cql_port::require_was_open(&self.access).await {
-            Ok(()) => self.switch_port(&["enablebinary".into()], "open the CQL port again").await,
-            Err(why) => self.warn_of_closed_port(&why),
+        if let Err(why) = self.open_port("open the CQL port again").await {
+            self.warn_of_closed_port(&why);
         }
+    }
+
+    /// Runs `enablebinary`, or returns why the port must stay closed.
+    async fn open_port(&self, purpose: &str) -> Result<(), String> {
+        cql_port::require_was_open(&self.access).await?;
+        self.switch_port(&["enablebinary".into()], purpose).await;
+        Ok(())
     }
 
     fn warn_of_closed_port(&self, why: &str) {

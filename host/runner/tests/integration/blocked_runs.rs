@@ -2,7 +2,7 @@
 
 use crate::fake::{self, RunnerEnv, command, shell};
 use quorate_journal::JobView;
-use quorate_ports::{ActionKind, ActionRequest, Outcome};
+use quorate_ports::{ActionKind, ActionRequest, Outcome, TransportErrorKind};
 use quorate_ring::NodeId;
 use quorate_runner::{RecoveryError, RecoveryPlan, RetryOptions};
 use quorate_schedule::{Instruction, IssuedInstruction, Job, JobEnd, NodePhase, Policy};
@@ -139,4 +139,40 @@ async fn node_whose_action_may_still_run_blocks_until_it_is_retried() {
     assert_eq!(phases, [NodePhase::Running, NodePhase::Failed, NodePhase::Waiting]);
     let phases = continued(&env, &[SKIP], RetryOptions { failed: true, lost: false }).await;
     assert_eq!(phases, [NodePhase::Done; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_copy_reopens_the_port_that_an_earlier_hold_closed() {
+    let (paused, resume) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+    let (pauses, resumed) = (paused.clone(), resume.clone());
+    let restart = command(move |_, calls| {
+        let (pauses, resumed) = (pauses.clone(), resumed.clone());
+        Box::pin(async move {
+            calls.run_action(close_port()).await.unwrap();
+            loop {
+                pauses.notify_one();
+                resumed.notified().await;
+                calls.run_action(shell(&["drain"])).await.unwrap_err();
+            }
+        })
+    });
+    let mut env = RunnerEnv::new(5, Policy::default(), restart);
+    env.set_job(Job::new(fake::topology(5), &[NodeId(0)].into(), Policy::default()).unwrap());
+    let holds = async {
+        for kind in [TransportErrorKind::Unreachable, TransportErrorKind::Foreign] {
+            paused.notified().await;
+            if env.trace.has("query 1 disablebinary") {
+                env.cluster.starting.lock().unwrap().insert(1);
+            }
+            env.cluster.queued.lock().unwrap().push_back(Err(fake::fault(kind, "not started")));
+            env.clock.suspend(Duration::from_secs(3600));
+            sleep(Duration::from_secs(60)).await;
+            resume.notify_one();
+        }
+    };
+    let (end, ()) = tokio::join!(env.drive(), holds);
+    assert_eq!(end.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+    let switches = env.trace.starting_with("query 1 ").into_iter();
+    let switches = Vec::from_iter(switches.filter(|line| line.ends_with("binary")));
+    assert_eq!(switches, ["query 1 disablebinary", "query 1 enablebinary"]);
 }
