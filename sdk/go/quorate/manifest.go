@@ -134,7 +134,7 @@ type PlanContext struct {
 	NewHosts []string `json:"new-hosts"`
 	// The `replication` map of each keyspace that has replicas.
 	Replication map[string]map[string]string `json:"replication"`
-	// The plan is for the checks of a dry run. Only a command with `dry-run-stages` gets this call.
+	// The plan is for the checks of a dry run. Only a command with DryRunStages gets this call.
 	DryRun bool `json:"dry-run"`
 }
 
