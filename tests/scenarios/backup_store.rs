@@ -71,6 +71,7 @@ async fn backup_is_complete_only_with_every_node() {
     let tag = format!("backup-{job}");
     let verified = backups(&env, &store, &["verify", "--tag", &tag]).await.code(0);
     assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 2);
+    assert!(!verified.err.contains("partial"), "{}", verified.err);
     verified.assert_stderr(&format!("found no damage in {tag} ("));
 
     let misspelled = backups(&env, &store, &["verify", "--tag", "nightly"]).await.code(1);
@@ -120,7 +121,14 @@ async fn retry_follows_a_corrected_saved_store() {
 async fn store_is_usable_with_one_or_all_nodes_dead() {
     let (env, store) = with_store().await;
     let job = env.run_job("backup", &["--store", &store]).await.code(0).job_id();
-    env.sim.kill(1);
+    let tag = format!("backup-{job}");
+    backups(&env, &store, &["verify", "--tag", &tag, "--stop-after", "1"]).await.code(4);
+    env.expect_cli("skip last @2", 0, "").await;
+    let rest = env.run_cli(&["continue", "last"]).await.code(0);
+    let text = rest.out + &rest.err;
+    assert!(text.contains("covers 66 % of the backup") && !text.contains("no damage"), "{text}");
+
+    env.kill_node(1).await;
     let verified = backups(&env, &store, &["verify", "--ignore-down-nodes"]).await.code(0);
     assert_eq!(verified.out.lines().filter(|line| line.contains(": ok: ")).count(), 3);
     let partial = env.run_job("backup", &["--store", &store, "--ignore-down-nodes"]).await;
@@ -137,10 +145,7 @@ async fn store_is_usable_with_one_or_all_nodes_dead() {
     let cluster = fs::read_dir(env.home.path().join("store")).unwrap().next().unwrap().unwrap();
     let cluster = cluster.file_name().into_string().unwrap();
     list("other").await.code(0).assert_stdout(&format!("it has the directories {cluster}"));
-    list(&cluster.replace(".20", " "))
-        .await
-        .code(0)
-        .assert_stdout(&format!("backup-{job}  complete"));
+    list(&cluster.replace(".20", " ")).await.code(0).assert_stdout(&format!("{tag}  complete"));
     env.shutdown().await;
 }
 

@@ -274,9 +274,10 @@ fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
     if end != Some(&JobEnd::Completed) {
         return String::new();
     }
-    let mut notes = view.notes.all(&view.job).map(|(_, note)| note);
-    let product = notes.find(|note| matches!(note, ResultNote::Product { .. }));
-    let clause = product.map(|note| note.text().as_str()).or_else(|| {
+    let product = view.notes.all(&view.job).find(|(stage, note)| {
+        matches!(note, ResultNote::Product { .. }) && !lacks_needed_node(view, *stage)
+    });
+    let clause = product.map(|(_, note)| note.text().as_str()).or_else(|| {
         view.job.nodes().values().find_map(|run| match &run.outcome {
             Some(Outcome::Done(_)) if view.definition.command.declares_roles() => None,
             Some(Outcome::Done(summary)) => legacy_names::product(&view.definition.job.0, summary),
@@ -284,6 +285,15 @@ fn product_text(view: &JobView, end: Option<&JobEnd>) -> String {
         })
     });
     clause.map(|clause| format!("; {clause}")).unwrap_or_default()
+}
+
+/// Returns `true` if a stage needs all its nodes, and one was left out. Its runs cannot know that.
+fn lacks_needed_node(view: &JobView, stage: usize) -> bool {
+    let (planned, run) = (view.job.policy().stages.get(stage), view.job.stages().get(stage));
+    planned.zip(run).is_some_and(|(stage, run)| {
+        let mut skipped = view.notes.skipped_nodes().iter();
+        stage.planned.needs_all_nodes && skipped.any(|node| run.nodes.contains_key(node))
+    })
 }
 
 /// Names the failed nodes of a job that went on without them: their failures may be hours old.

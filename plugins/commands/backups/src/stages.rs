@@ -115,6 +115,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         select: select.clone(),
         max_concurrency: (!is_paced).then_some(MAX_CONCURRENCY),
         after_failure: AfterFailure::GoOn,
+        needs_all_nodes: true,
         ..Stage::at_once(name, summary)
     };
     let options = Options::read(&args)?;

@@ -43,7 +43,7 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
         }
     }
     let outcome = result?;
-    // The host shows this only if every run succeeds. A later stage would prevent their retry.
+    // The host shows this only if every node succeeds. A later stage would prevent their retry.
     node.note(ResultNote::product(good_verdict(&backup, is_quick)));
     if !is_quick && node.context().target_index == 0 {
         let (backups, to) = (vec![backup.start.job_ms], BackupChange::Verified);
@@ -155,6 +155,7 @@ fn verify_share<H: Host + Script + Files + Results>(
     if !passed.is_empty() {
         print(node, passed)?;
     }
+    node.note(ResultNote::share("the backup", share.len() as f64 / count.max(1) as f64));
     match problems.is_empty() {
         true => Ok(Outcome::done(match share.len() {
             0 => format!("other nodes verify the files of {tag}"),

@@ -155,6 +155,25 @@ fn last_line_names_the_declared_product() {
     assert!(!end_line(&view, view.job.end()).contains("a7"));
 }
 
+#[test]
+fn stage_that_needs_all_nodes_has_no_product_without_one() {
+    for (needs_all, skips) in [(false, true), (true, false), (true, true)] {
+        let stages = serde_json::json!([{"name": "a", "needs-all-nodes": needs_all}]);
+        let topology = ClusterFixture::new("dc1 r1 2").topology();
+        let mut view = view_of(created_record(topology, with_stages(Policy::default(), stages)), 0);
+        let begun = serde_json::from_str(r#"{"stage-begun": {"nodes": [0, 1]}}"#).unwrap();
+        let started = Transition::Started { node: NODE, attempt: 1, generation: None };
+        let skipped = skips.then_some(Transition::SkippedDown { node: NodeId(1) });
+        for step in [begun, started].into_iter().chain(skipped) {
+            view.apply(&entry(step)).unwrap();
+        }
+        let record = Record::Noted { node: NODE, notes: vec![ResultNote::product("no damage")] };
+        view.apply(&JournalEntry { at: 1_000, record }).unwrap();
+        let line = end_line(&view, Some(&JobEnd::Completed));
+        assert_eq!(line.contains("no damage"), !(needs_all && skips), "{line}");
+    }
+}
+
 fn declare_roles(view: &mut JobView) {
     let roles = r#"{"declared": true, "arguments": {"lose": ["accept-loss"]}}"#;
     view.definition.command.roles = serde_json::from_str(roles).unwrap();
