@@ -46,7 +46,7 @@ async fn restore_returns_rows_and_refuses_damaged_file() {
     let output = env.run_cli(&["continue", &job, "--yes-through", "load"]).await.code(0);
     assert!(!output.out.contains("TRUNCATE \""), "it would delete the restored rows");
     env.assert_each_ran("import", 0);
-    env.assert_each_ran("refresh", 0);
+    env.assert_each_ran("refresh", usize::from(!env.jmx_flags.is_empty()));
     output.assert_stdout("s; next: run `quorate repair --table shop.orders --seed-host ");
     assert_eq!(env.order_rows(), rows);
     assert_eq!(env.snapshot_counts(), [0; 2]);

@@ -12,6 +12,11 @@ async fn three_nodes() -> TestEnv {
     TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await
 }
 
+/// Metrics cannot be read without JMX.
+async fn three_nodes_with_jmx() -> TestEnv {
+    TestEnv { jmx_flags: &[], ..three_nodes().await }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn saved_script_holds_the_job_also_after_continue() {
     let env = three_nodes().await;
@@ -55,7 +60,7 @@ async fn saved_script_holds_the_job_also_after_continue() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metric_reports_and_holds_a_repair() {
-    let env = three_nodes().await;
+    let env = three_nodes_with_jmx().await;
     env.sim.pending_compactions(1, 7);
     env.run_job("metric", &[PENDING]).await.code(0).assert_stdout(PENDING);
     let output = env.run_job("metric", &[PENDING, "--below", "5"]).await.code(6);
@@ -76,7 +81,7 @@ async fn metric_reports_and_holds_a_repair() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shipped_check_says_that_it_has_nothing_to_compare() {
-    let env = three_nodes().await;
+    let env = three_nodes_with_jmx().await;
     env.run_job("no-slowdown", &["--window", "1ms"]).await.code(0);
     let flags = [
         "--health-check",
