@@ -727,8 +727,8 @@ GUARDS = [
         "late-starts-go-out",
         "a node is started on what was seen before the journal's disk was full for an hour",
         "host/runner/src/drive/effects.rs",
-        "            if self.is_decision_stale(batch.decided_at) {",
-        "            if self.is_decision_stale(batch.decided_at) && false {",
+        "|| self.is_decision_stale(batch.decided_at) {",
+        "|| self.is_decision_stale(batch.decided_at) && false {",
         by="runner/journal",
     ),
     Mutation(

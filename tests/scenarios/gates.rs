@@ -244,6 +244,9 @@ async fn death_while_journalling_start_requeues_it() {
     // Nothing shows that a start waits for the journal; after 5 s it would be requeued anyway.
     tokio::time::sleep(Duration::from_secs(3)).await;
     env.kill_node(2).await;
+    // A later ping shows that quorate has had time to read the end of the connection.
+    let pings = env.sim.cql_pings(1);
+    env.wait_until(|sim| sim.cql_pings(1) != pings).await;
     journal.execute_batch("ROLLBACK").unwrap();
     // Where the machine is too slow for that, the start isn't decided, and the node waits as well.
     job.wait_for_line(&format!("{} waiting", env.sim.nodes()[1].address)).await;

@@ -224,6 +224,13 @@ impl Scheduler {
         suspects.is_some_and(|nodes| nodes != self.job.state().suspects)
     }
 
+    /// Returns `true` if these signals would put another node under suspicion.
+    pub fn adds_suspects(&self, liveness: &LivenessState) -> bool {
+        let suspects = self.observed.suspects(&self.job, &self.readmissions, liveness);
+        let known = &self.job.state().suspects;
+        suspects.is_some_and(|nodes| nodes.keys().any(|node| !known.contains_key(node)))
+    }
+
     /// Returns what the liveness monitor should watch from now on, or `None` if the last request
     /// still applies.
     pub fn monitor_request(&mut self) -> Option<MonitorRequest> {

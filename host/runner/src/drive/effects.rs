@@ -137,13 +137,21 @@ impl Driver {
         max_age_ms.is_some_and(|max_age_ms| self.now().saturating_sub(decided_at) > max_age_ms)
     }
 
+    /// Returns `true` if a signal since the last decision adds a suspect. A run that started now
+    /// could send its first action before this loop has read the signal.
+    fn has_unread_suspects(&self) -> bool {
+        let signals = self.liveness_monitor.state.borrow();
+        signals.has_changed() && self.scheduler.adds_suspects(&signals)
+    }
+
     /// Journals a batch's records, and then starts its runs.
     async fn flush(&mut self, batch: &mut Batch) -> Result<(), StoreError> {
         if !batch.records.is_empty() {
             self.journal.append(std::mem::take(&mut batch.records)).await?;
         }
+        let has_news = !batch.starts.is_empty() && self.has_unread_suspects();
         for (node, attempt) in std::mem::take(&mut batch.starts) {
-            if self.is_decision_stale(batch.decided_at) {
+            if has_news || self.is_decision_stale(batch.decided_at) {
                 // The loop itself holds the other end.
                 let _ = self.messages.send(DriverMessage::Event(JobEvent::Requeued(node)));
             } else {

@@ -150,7 +150,13 @@ fn only_signals_of_other_nodes_change_suspects() {
     for (node, is_urgent) in [(TARGET, false), (NodeId(1), true)] {
         liveness.record_silence(node, Suspicion::Closed, world.now);
         assert_eq!(world.scheduler.changes_suspects(&liveness), is_urgent);
+        assert_eq!(world.scheduler.adds_suspects(&liveness), is_urgent);
     }
+    world.scheduler.update_liveness(&liveness);
+    world.scheduler.handle(JobEvent::Tick, world.now);
+    assert!(!world.scheduler.adds_suspects(&liveness));
+    let quiet = LivenessState::default();
+    assert!(world.scheduler.changes_suspects(&quiet) && !world.scheduler.adds_suspects(&quiet));
 }
 
 /// Cassandra 5.0 prints the count, 6.0 the token, and JMX gives both.
