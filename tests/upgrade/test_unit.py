@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import filecmp
 import os
+import time
 from pathlib import Path
 
 import pytest
@@ -65,6 +66,8 @@ def back_up(machine: ServerMachine) -> str:
     machine.type(backup_step(f"-m 700 {BACKUPS}"))
     machine.type(backup_step("quorate server backup /"))
     [by_hand] = machine.path(BACKUPS).iterdir()
+    # The names give the order, and have whole seconds.
+    wait_for("the next second", lambda: int(time.time()) > by_hand.stat().st_mtime)
     machine.admin.create_token("between", "viewer")
     machine.add_options(backup_step("--backup-key-from file:"))
     machine.type("systemctl restart quorate")
