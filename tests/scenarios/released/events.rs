@@ -88,7 +88,7 @@ fn other_events() -> Vec<Value> {
 }
 
 fn report_event() -> Value {
-    let view = JobView::fold(&records(&golden("unreleased/journals/run-results.jsonl"))).unwrap();
+    let view = JobView::fold(&records(&golden("93571e54/journals/run-results.jsonl"))).unwrap();
     report_json(&view, 0).unwrap()
 }
 

@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn findings_become_the_error_of_a_finished_task() {
-        let sample = include_str!("../../../../tests/golden/unreleased/journals/run-results.jsonl");
+        let sample = include_str!("../../../../tests/golden/93571e54/journals/run-results.jsonl");
         let (mut translator, mut task) = (JournalTranslator::default(), json!({ "state": "done" }));
         for line in sample.lines() {
             translator.add_findings(&mut task);

@@ -134,7 +134,7 @@ mod tests {
     #[test]
     fn report_has_results_logins_reports_and_refusals() {
         let journal =
-            include_str!("../../../../../tests/golden/unreleased/journals/narrow-grants.jsonl");
+            include_str!("../../../../../tests/golden/93571e54/journals/narrow-grants.jsonl");
         let records = Vec::from_iter(journal.lines().map(|line| decode(line).unwrap()));
         let report = CallReport::new(&JobView::fold(&records).unwrap(), &records, false).unwrap();
         let lines = report_lines(&serde_json::from_value(json!(report)).unwrap());

@@ -165,7 +165,7 @@ fn last_backup_is_the_newest_that_can_be_restored() {
     assert_eq!(change(&[1, 2], BackupChange::Removed, 12), (None, Some(12)));
     assert_eq!(change(&[2], BackupChange::Intact, 13), (None, Some(12)));
 
-    let sample = include_str!("../../../../../tests/golden/unreleased/backup-history.json");
+    let sample = include_str!("../../../../../tests/golden/93571e54/backup-history.json");
     assert_eq!(serde_json::from_str::<ClusterHistory>(sample).unwrap(), history);
 }
 

@@ -87,7 +87,7 @@ fn job_page_shows_the_undo_of_a_change_as_text() {
     let server = TestServer::empty(|options| options.shared = None);
     server.add_idle_cluster("idle", json!({}));
     let admin = server.admin();
-    let sample = include_str!("../../../../../tests/golden/unreleased/journals/result-notes.jsonl");
+    let sample = include_str!("../../../../../tests/golden/93571e54/journals/result-notes.jsonl");
     let page = |journal: &str| {
         let task = admin.submit("idle", command("status"));
         server.write_journal(&task, &journal.replace("result-notes", &task));

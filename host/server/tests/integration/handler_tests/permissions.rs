@@ -28,8 +28,7 @@ fn journal_shows_plugin_source_only_to_admins() {
     server.add_idle_cluster("idle", json!({}));
     let admin = server.admin();
     let task = admin.submit("idle", command("status"));
-    let sample =
-        include_str!("../../../../../tests/golden/unreleased/journals/narrow-grants.jsonl");
+    let sample = include_str!("../../../../../tests/golden/93571e54/journals/narrow-grants.jsonl");
     server.write_journal(&task, &sample.replace("narrow-grants", &task));
     for role in ["viewer", "operator", "admin"] {
         let caller = admin.create_token(&format!("some-{role}"), role, json!({}));

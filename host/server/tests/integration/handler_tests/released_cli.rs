@@ -28,7 +28,7 @@ fn released_cli_gets_one_older_record_for_each_later_one() {
         ("all-ranges", r#""all-ranges":"#, r#""format":5"#),
     ] {
         let task = admin.submit("idle", command("status"));
-        let path = format!("../../tests/golden/unreleased/journals/{name}.jsonl");
+        let path = format!("../../tests/golden/93571e54/journals/{name}.jsonl");
         let sample = fs::read_to_string(path).unwrap();
         let (start, rest) = sample.split_once(r#""job":""#).unwrap();
         let rest = rest.split_once('"').unwrap().1;

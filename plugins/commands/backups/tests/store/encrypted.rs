@@ -26,7 +26,7 @@ fn assert_refused(site: &Site, key: Option<&str>, code: &str, why: &str) {
 
 fn golden_site() -> Site {
     let site = Site::new();
-    site.sh(&format!("cp -R '{GOLDEN}/unreleased/encrypted-store/.' store"));
+    site.sh(&format!("cp -R '{GOLDEN}/93571e54/encrypted-store/.' store"));
     site
 }
 

@@ -1,7 +1,7 @@
 //! The golden sample of the store.
 use crate::site::Site;
 use serde_json::{Value, json};
-use std::env;
+use std::{env, path::Path};
 
 pub(crate) const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/golden");
 
@@ -45,7 +45,10 @@ fn golden_store_verifies_and_restores() {
         let sample = format!("{GOLDEN}/unreleased/backup-store");
         site.sh(&format!("rm -rf '{sample}'; cp -R store '{sample}'"));
     }
-    ["1d9d2f63", "unreleased"].into_iter().for_each(check_sample);
+    ["1d9d2f63", "93571e54"].into_iter().for_each(check_sample);
+    if Path::new(GOLDEN).join("unreleased/backup-store").exists() {
+        check_sample("unreleased");
+    }
 }
 
 fn check_sample(release: &str) {
@@ -69,7 +72,7 @@ fn golden_store_marks_are_read() {
     let marked = |kind: &str| {
         let site = Site::new();
         site.sh(&format!("cp -R '{GOLDEN}/1d9d2f63/backup-store/.' store"));
-        site.sh(&format!("cp -R '{GOLDEN}/unreleased/backup-marks/{kind}/.' store/test"));
+        site.sh(&format!("cp -R '{GOLDEN}/93571e54/backup-marks/{kind}/.' store/test"));
         site
     };
     // Only the notice tells the next backup to upload the bad object again.

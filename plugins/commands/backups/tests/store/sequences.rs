@@ -319,7 +319,7 @@ fn random_sequence_loses_no_verified_or_pinned_backup() {
     let (seed, count): (u64, u64) = (setting("QUORATE_SEED", 1), setting("QUORATE_CASES", 12));
     let site = released_site();
     if seed & 1 == 0 {
-        let sample = format!("{GOLDEN}/unreleased/encrypted-store");
+        let sample = format!("{GOLDEN}/93571e54/encrypted-store");
         site.sh(&format!("rm -r store; cp -R '{sample}' store; printf {KEY} >key"));
     }
     let race = Race::run(site, |jobs| {
