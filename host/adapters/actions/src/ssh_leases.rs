@@ -7,8 +7,8 @@ use crate::{
     ssh_transport::SshTransport,
 };
 use quorate_ports::{
-    BoxFuture, Fence, KnownWork, Lease, LeaseIdentity, LeaseResponse, Leases, MarkEntry, NodeHost,
-    RunningAction, SharedDir, TransportError, TransportErrorKind,
+    BoxFuture, Fence, KnownWork, Lease, LeaseIdentity, LeaseResponse, LeaseSurvey, Leases,
+    MarkEntry, NodeHost, RunningAction, SharedDir, TransportError, TransportErrorKind,
 };
 use quorate_ssh::{TransportFault, one_line};
 use std::time::Duration;
@@ -42,8 +42,16 @@ impl Leases for SshTransport {
         node: &'a NodeHost,
         place: &'a SharedDir,
     ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>> {
+        Box::pin(async move { Ok(self.survey(node, place).await?.holders) })
+    }
+
+    fn survey<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        place: &'a SharedDir,
+    ) -> BoxFuture<'a, Result<LeaseSurvey, TransportError>> {
         let output = run_lease_script(&self.nodes, node, remote::holders(place));
-        Box::pin(async move { output.await.map(|output| holders(&output)).map_err(at_host(node)) })
+        Box::pin(async move { Ok(parse_survey(&output.await.map_err(at_host(node))?)) })
     }
 
     fn marks<'a>(
@@ -129,6 +137,19 @@ fn parse_lease_answer(output: &str) -> Result<LeaseResponse, TransportFault> {
         let what = format!("unexpected reply to the cluster lock request: {:?}", one_line(line));
         TransportFault::new(TransportErrorKind::Node, what)
     })
+}
+
+/// Parses a node's list of its directories. Each begins with the line `directory [PARENT]`.
+pub(crate) fn parse_survey(output: &str) -> LeaseSurvey {
+    let lines = Vec::from_iter(output.lines());
+    let mut marks = Vec::new();
+    for section in lines.chunk_by(|_, next| !next.starts_with("directory ")) {
+        let parent = section[0].strip_prefix("directory ").filter(|parent| !parent.is_empty());
+        let entries = remote::parse_marks(section.iter().copied());
+        marks.extend(entries.into_iter().map(|entry| (parent.map(one_line), entry)));
+    }
+    let warnings = lines.iter().filter_map(|line| line.strip_prefix("warning ")).map(one_line);
+    LeaseSurvey { holders: holders(output), marks, warnings: warnings.collect() }
 }
 
 fn holders(output: &str) -> Vec<LeaseIdentity> {

@@ -40,7 +40,22 @@ pub struct KnownWork {
     pub marks: Vec<MarkEntry>,
 }
 
+/// The state of the lease and the marks on one node, before a job begins.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LeaseSurvey {
+    /// The lease holders.
+    pub holders: Vec<LeaseIdentity>,
+    /// The marks, each with the other `--lease-dir` that stores it. `None` stands for the job's own
+    /// directory and the default one.
+    pub marks: Vec<(Option<String>, MarkEntry)>,
+    /// The reasons why jobs with different directories may not see each other.
+    pub warnings: Vec<String>,
+}
+
 /// Reads and writes leases, fences and maintenance marks on nodes.
+///
+/// A request with a [`SharedDir::dir`] leaves a pointer in the default directory. Every read covers
+/// that directory and those that its pointers name, and renews the files of marks and pointers.
 pub trait Leases: Send + Sync {
     /// Acquires or renews the lease on one node. The lease expires ten minutes later.
     ///
@@ -59,12 +74,25 @@ pub trait Leases: Send + Sync {
         lease: &'a Lease,
     ) -> BoxFuture<'a, Result<(), TransportError>>;
 
-    /// Returns the lease holders known to a node. Changes nothing there.
+    /// Returns the lease holders known to a node.
     fn holders<'a>(
         &'a self,
         node: &'a NodeHost,
         shared_dir: &'a SharedDir,
     ) -> BoxFuture<'a, Result<Vec<LeaseIdentity>, TransportError>>;
+
+    /// Returns the holders, and what the same request shows of other directories. The default is
+    /// for an implementation that has only one.
+    fn survey<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        shared_dir: &'a SharedDir,
+    ) -> BoxFuture<'a, Result<LeaseSurvey, TransportError>> {
+        Box::pin(async move {
+            let holders = self.holders(node, shared_dir).await?;
+            Ok(LeaseSurvey { holders, ..LeaseSurvey::default() })
+        })
+    }
 
     /// Returns the maintenance marks that a node stores, after adding `new` if that is given.
     fn marks<'a>(
@@ -75,8 +103,7 @@ pub trait Leases: Send + Sync {
     ) -> BoxFuture<'a, Result<Vec<MarkEntry>, TransportError>>;
 
     /// Lists the fenced actions that run on a node now. `ids` are the values that its
-    /// [`Fence::node`] may have. Changes nothing there. Without `stays_connected` the connection is
-    /// closed afterwards.
+    /// [`Fence::node`] may have. Without `stays_connected` the connection is closed afterwards.
     fn running_actions<'a>(
         &'a self,
         node: &'a NodeHost,

@@ -41,7 +41,7 @@ pub use fence::{Fence, LeaseIdentity, PreemptedHolder, RunningAction, SharedDir}
 pub use files::{FileCall, FileOperation, FileResponse, UploadFile, check_path};
 pub use health_checks::{CheckReport, CheckRequest, HealthChecks};
 pub use jmx::{BeanError, Invoked, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
-pub use lease::{KnownWork, Lease, Leases};
+pub use lease::{KnownWork, Lease, LeaseSurvey, Leases};
 pub use logins::LoginTransport;
 pub use node_reports::{OwnState, SchemaReport};
 pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};

@@ -28,6 +28,9 @@ passed_over() {
 survey() {
   tick
   had=0 rival= thief=
+  in_each_directory survey_directory
+}
+survey_directory() {
   for entry in "$commons"/bid,* "$commons"/lease,*; do
     counts "$entry" || continue
     case $from,$theirs," $lenders " in
@@ -108,17 +111,25 @@ reserve() {
   fi
   say "mine $((end - now))"
 }
-list_marks() {
-  for entry in "$commons"/mark,*; do
-    case ${entry##*/} in
-    *[!A-Za-z0-9_.,%+-]*) ;;
-    *) say "${entry##*/}" ;;
-    esac
+list_directory() {
+  say "directory $parent"
+  for entry in "$commons"/lease,*; do
+    ! counts "$entry" || say "lease ${entry##*/}"
   done
+  list_marks
+}
+list_actions() {
+  for fenced in $kinds; do
+    for entry in "$commons/$fenced",*; do
+      if counts "$entry" && runs; then say "running ${entry##*/}"; fi
+    done
+  done
+  list_marks
 }
 case $want in
 hold)
   enter || fault "$unfit"
+  leave_pointer
   if [ -n "$marks" ]; then reserve; else hold; fi
   ;;
 look)
@@ -126,26 +137,19 @@ look)
   if [ -d "$commons" ] || [ -h "$commons" ]; then
     enter || fault "$unfit"
   fi
+  leave_pointer ||
+    say "warning cannot write to $usual: only jobs with the same --lease-dir see the lock and the marks"
   tick
-  for entry in "$commons"/lease,*; do
-    ! counts "$entry" || say "lease ${entry##*/}"
-  done
+  in_each_directory list_directory warn_if_hidden
   ;;
 maintenance)
   # Given: parts, the entries of a new mark; about, the beginning of their names; serial.
   if [ -n "$parts" ] || [ -d "$commons" ] || [ -h "$commons" ]; then
     enter || fault "$unfit"
   fi
-  if [ -n "$parts" ]; then
-    for entry in $parts; do
-      enroll "$entry" || [ -f "$commons/$entry" ] || fault "$unfit"
-    done
-    for entry in "$commons/$about",*; do
-      older=${entry#"$commons/$about",}
-      if [ "${older%%,*}" -lt "$serial" ]; then rm -f "$entry"; fi 2>/dev/null
-    done
-  fi
-  list_marks
+  leave_pointer
+  [ -z "$parts" ] || in_each_directory store_mark
+  in_each_directory list_marks
   ;;
 release)
   tick
@@ -157,13 +161,9 @@ release)
   rm -f "$@"
   ;;
 running)
+  leave_pointer
   tick
-  for fenced in $kinds; do
-    for entry in "$commons/$fenced",*; do
-      if counts "$entry" && runs; then say "running ${entry##*/}"; fi
-    done
-  done
-  list_marks
+  in_each_directory list_actions
   ;;
 leave)
   tick

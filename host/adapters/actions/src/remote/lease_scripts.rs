@@ -20,12 +20,15 @@ pub(super) const ENTRY_TTL_SECS: u32 = 600;
 const RENEW_AFTER_SECS: u32 = 60;
 /// The mark of a reservation in the name of an entry.
 const RESERVED: &str = "reserved";
+/// The shell word for the default of `--lease-dir`.
+const DEFAULT_PARENT: &str = "\"${QUORATE_LEASE_DIR:-/tmp}\"";
 
 pub(super) static SHARED: LazyLock<String> =
     LazyLock::new(|| strip_script(include_str!("shared.sh")));
 /// The code of every lease operation.
 static LEASE: LazyLock<KeptText> = LazyLock::new(|| {
-    let code = [PRELUDE.as_str(), &SHARED, &strip_script(include_str!("lease.sh"))].concat();
+    let own = [include_str!("lease_dirs.sh"), include_str!("lease.sh")].map(strip_script).concat();
+    let code = [PRELUDE.as_str(), &SHARED, &own].concat();
     KeptText::new(&code).expect("our scripts have no NUL byte")
 });
 /// The code with which a supervisor sets a fence.
@@ -73,7 +76,7 @@ pub(crate) fn release(lease: &Lease) -> Result<Script, TransportFault> {
     lease_script("release", &lease.shared_dir, ENTRY_TTL_SECS, &variables)
 }
 
-/// Lists the holders of the lease.
+/// Lists the holders of the lease and the marks, for each directory.
 pub(crate) fn holders(place: &SharedDir) -> Result<Script, TransportFault> {
     lease_script("look", place, ENTRY_TTL_SECS, "")
 }
@@ -108,9 +111,10 @@ fn lease_script(
 ) -> Result<Script, TransportFault> {
     // In a subshell, so that it leaves nothing to the next script of a shell that stays.
     Ok(LEASE.script(&format!(
-        "(root=/ key= want={operation} {} term={term} {variables}; eval {}); \
+        "(root=/ key= want={operation} {} {} term={term} {variables}; eval {}); \
          \"${{quorate_end:-exit}}\" \"$?\"\n",
         lease_dir_variable(place)?,
+        pointer_variables(place)?,
         LEASE.reference()
     )))
 }
@@ -140,7 +144,7 @@ pub fn check_lease_dir(dir: &str) -> Result<(), String> {
 /// Returns the assignment of `commons`, the shared directory of a cluster.
 pub(super) fn lease_dir_variable(place: &SharedDir) -> Result<String, TransportFault> {
     let within = match &place.dir {
-        None => "\"${QUORATE_LEASE_DIR:-/tmp}\"".to_owned(),
+        None => DEFAULT_PARENT.to_owned(),
         Some(dir) => {
             check_lease_dir(dir).map_err(|why| {
                 TransportFault::new(
@@ -151,7 +155,19 @@ pub(super) fn lease_dir_variable(place: &SharedDir) -> Result<String, TransportF
             shell_quote::word("--lease-dir", dir)?
         }
     };
-    Ok(format!("commons={within}/.quorate-{}", short_digest(&place.cluster)))
+    Ok(format!("commons={within}/{}", directory_name(place)))
+}
+
+/// Returns the assignments of the default directory, and of the name of the job's pointer there.
+fn pointer_variables(place: &SharedDir) -> Result<String, TransportFault> {
+    let name = |dir: &String| format!("dir,{}", dir.replace('%', "%25").replace('/', "%2F"));
+    let pointer = place.dir.as_ref().map(name).unwrap_or_default();
+    let pointer = shell_quote::word("--lease-dir", &pointer)?;
+    Ok(format!("usual={DEFAULT_PARENT}/{} pointer={pointer}", directory_name(place)))
+}
+
+fn directory_name(place: &SharedDir) -> String {
+    format!(".quorate-{}", short_digest(&place.cluster))
 }
 
 /// The kind of the entries that fence a node.

@@ -2,6 +2,7 @@
 use super::*;
 use crate::remote::lease_scripts::{ENTRY_TTL_SECS, hold_with_times, parse_entry};
 use crate::remote::{holders, release};
+use crate::ssh_leases::parse_survey;
 use quorate_ports::{
     Lease, LeaseHolder, LeaseIdentity, Nonce, PreemptedHolder, Reservation, SharedDir,
 };
@@ -29,7 +30,7 @@ pub(super) fn job(n: u64) -> LeaseIdentity {
     LeaseIdentity { holder, nonce: Nonce(n), run: 0, preempted: None, reservation: None }
 }
 
-fn lease(node: &TestNode, n: u64) -> Lease {
+pub(super) fn lease(node: &TestNode, n: u64) -> Lease {
     Lease {
         shared_dir: lease_location(node),
         identity: job(n),
@@ -38,7 +39,7 @@ fn lease(node: &TestNode, n: u64) -> Lease {
     }
 }
 
-fn preempting(n: u64) -> Vec<PreemptedHolder> {
+pub(super) fn preempting(n: u64) -> Vec<PreemptedHolder> {
     vec![PreemptedHolder { nonce: Nonce(n), run: 0, is_gone: false, lent: None }]
 }
 
@@ -53,8 +54,40 @@ pub(super) fn lines(node: &TestNode, script: Script) -> Vec<String> {
     text.lines().map(response).collect()
 }
 
+/// Returns `true` if [`lines_of_account`] works here. Only root can be somebody else.
+pub(super) fn has_other_accounts() -> bool {
+    let uid = Command::new("id").arg("-u").output().unwrap().stdout;
+    let has_others = uid == b"0\n" && find_program("setpriv").is_some();
+    if !has_others {
+        eprintln!("not root, or without setpriv: not tried");
+    }
+    has_others
+}
+
+/// Runs a script as another account, and returns its lines.
+pub(super) fn lines_of_account(node: &TestNode, uid: u32, script: Script) -> Vec<String> {
+    for dir in [node.home.path(), &node.path("shared")] {
+        fs::set_permissions(dir, fs::Permissions::from_mode(0o1777)).unwrap();
+    }
+    let id = uid.to_string();
+    let mut child = Command::new(find_program("setpriv").unwrap())
+        .args(["--reuid", &id, "--regid", &id, "--clear-groups", "sh", "-c", &node.loader])
+        .env_clear()
+        .env("PATH", &node.path)
+        .env("QUORATE_LEASE_DIR", node.home.path())
+        .current_dir("/")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    child.stdin.take().unwrap().write_all(&script.text).unwrap();
+    let text = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+    let prefix = format!("{} ", script.mark);
+    text.lines().filter_map(|line| line.strip_prefix(&prefix)).map(str::to_owned).collect()
+}
+
 /// Returns the node's response to a lease request.
-fn request_lease(node: &TestNode, lease: &Lease) -> String {
+pub(super) fn request_lease(node: &TestNode, lease: &Lease) -> String {
     request_lease_for(node, lease, ENTRY_TTL_SECS)
 }
 
@@ -130,8 +163,7 @@ fn lease_is_exclusive_until_released() {
         }
         assert_eq!(entries(&node), 1, "{}: nothing is left of a bid", node.shell);
         let output = lines(&node, holders(&one.shared_dir).unwrap());
-        let by = output[0].strip_prefix("lease ").and_then(parse_entry);
-        assert_eq!((by, output.len()), (Some(job(1)), 2), "{}", node.shell);
+        assert_eq!(parse_survey(&output.join("\n")).holders, [job(1)], "{}", node.shell);
         assert_eq!(lines(&node, release(&one).unwrap()), ["looked"]);
         assert_eq!(entries(&node), 0, "{}", node.shell);
         assert_granted(&node, &request_lease(&node, &other), 600);
@@ -368,33 +400,12 @@ fn planted_entries_and_links_are_never_followed() {
 
 #[test]
 fn accounts_see_but_never_remove_each_others_entries() {
-    // Only root can be somebody else.
-    let is_root = String::from_utf8(Command::new("id").arg("-u").output().unwrap().stdout);
-    if is_root.unwrap().trim() != "0" || find_program("setpriv").is_none() {
-        eprintln!("not root, or without setpriv: not tried");
+    if !has_other_accounts() {
         return;
     }
     for node in nodes() {
-        fs::set_permissions(node.home.path(), fs::Permissions::from_mode(0o755)).unwrap();
-        let dir = lease_location(&node).dir.unwrap();
-        fs::set_permissions(&dir, fs::Permissions::from_mode(0o1777)).unwrap();
         let says = |uid: u32, lease: &Lease, term: u32| {
-            let script = hold_with_times(lease, term, term / 10).unwrap();
-            let id = uid.to_string();
-            let mut child = Command::new(find_program("setpriv").unwrap())
-                .args(["--reuid", &id, "--regid", &id, "--clear-groups", "sh", "-c", &node.loader])
-                .env_clear()
-                .env("PATH", &node.path)
-                .current_dir("/")
-                .stdin(Stdio::piped())
-                .stdout(Stdio::piped())
-                .spawn()
-                .unwrap();
-            child.stdin.take().unwrap().write_all(&script.text).unwrap();
-            let output = child.wait_with_output().unwrap();
-            let text = String::from_utf8(output.stdout).unwrap();
-            let line = text.lines().find(|line| line.starts_with(&format!("{} ", script.mark)));
-            line.unwrap_or_else(|| panic!("{text}")).split_once(' ').unwrap().1.to_owned()
+            lines_of_account(&node, uid, hold_with_times(lease, term, term / 10).unwrap()).remove(0)
         };
         let (one, other) = (lease(&node, 1), lease(&node, 2));
         assert_granted(&node, &says(4001, &one, 1), 1);

@@ -36,6 +36,9 @@ mod launch;
 #[path = "lease_tests.rs"]
 mod lease;
 
+#[path = "lease_dir_tests.rs"]
+mod lease_dirs;
+
 #[path = "ownership_tests.rs"]
 mod ownership;
 
