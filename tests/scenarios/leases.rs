@@ -3,8 +3,10 @@ use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{
     CliOutput, RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file,
 };
+use quorate_sim::SimRelease;
 use std::{
     fs,
+    os::unix::fs::PermissionsExt,
     path::Path,
     time::{Duration, Instant},
 };
@@ -22,12 +24,16 @@ struct SharedCluster {
 
 impl SharedCluster {
     async fn new() -> Self {
+        Self::with_job("run").await
+    }
+
+    async fn with_job(verb: &str) -> Self {
         let env = TestEnv::new(1, 3, 1).await;
         let home = env.home.path().display();
         let command = format!(
             "echo $QUORATE_NODE >>{home}/began; until test -e {home}/go; do sleep 0.05; done"
         );
-        let mut first = RunningCli::new(env.spawn_job("run", &["--plain", "--command", &command]));
+        let mut first = RunningCli::new(env.spawn_job(verb, &["--plain", "--command", &command]));
         first.wait_for_line(" job ").await;
         wait_for_file(&env.home.path().join("began")).await;
         let job = first.job_id();
@@ -84,6 +90,54 @@ async fn second_job_is_refused_and_names_holder() {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate"));
     wait_for_exit(operator_command(anna.path(), program, &words).spawn().unwrap()).await.code(0);
     assert!((0..3).all(|node| env.sim.home(node).join("ran").exists()));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn par_holds_and_respects_the_lock() {
+    let shared = SharedCluster::with_job("par").await;
+    let (holder, words) = (format!("job {} (par) of operator@", shared.job), ["--command", "true"]);
+    for verb in ["run", "par"] {
+        shared.run_as_anna(verb, &words).await.code(3).assert_stderr(&holder);
+    }
+    shared.run_as_anna("par", &["--impact", "none", "--command", "true"]).await.code(0);
+    shared.release();
+    let SharedCluster { env, first, .. } = shared;
+    first.finish().await.code(0);
+    env.shutdown().await;
+}
+
+/// Some lock nodes are in another data center, so the job asks for the marks separately.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn par_warns_of_an_unusable_lock_and_runs() {
+    let env = TestEnv::new(2, 3, 1).await;
+    let (line, warning) = ("par --node @0 --command true", "cannot store the cluster lock");
+    assert!(!env.expect_line(line, 0, "1 node done").await.out.contains(warning));
+    let parents =
+        (0..6).filter_map(|node| env.sim.home(node).with_file_name("shared").read_dir().ok());
+    for directory in parents.flatten() {
+        fs::set_permissions(directory.unwrap().path(), PermissionsExt::from_mode(0o755)).unwrap();
+    }
+    env.expect_line(line, 0, warning)
+        .await
+        .assert_stdout("cannot read which nodes are in maintenance");
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn mark_in_another_lease_dir_refuses_until_it_ends() {
+    let env = TestEnv::from_spec(TestEnv::installed_spec(SimRelease::V5_0_4)).await;
+    let flag = format!("--lease-dir {}", env.home.path().display());
+    env.kill_node(2).await;
+    env.expect_line(&format!("node-stop --node @2 {flag}"), 0, "in maintenance").await;
+    env.expect_line("restart --node @2", 3, "@2 is in maintenance").await;
+    // The cluster can spare a replica at this level, so only the directory refuses the job.
+    let line = "run --node @0 --keep ONE --command true";
+    let refusal = env.expect_line(line, 3, "maintenance with `quorate node start @2").await;
+    refusal.assert_stderr(&format!("add {flag}:"));
+    env.expect_line(&format!("{line} {flag}"), 0, "1 node done").await;
+    env.expect_line("node-start --node @2", 0, "its maintenance has ended").await;
+    env.expect_line(line, 0, "1 node done").await;
     env.shutdown().await;
 }
 

@@ -235,6 +235,7 @@ async fn local_nodetool_needs_no_login() {
     let hosts = ["--host", &seed, "--host", &env.sim.address(1)];
     let flags = ["--local-nodetool", "--stop-after", "1", "echo {}"];
     let output = wait_for_exit(call(&[hosts, flags].concat())).await.code(4);
+    let output = output.assert_stderr("with --local-nodetool, the job takes no cluster lock");
     let job = output.job_id();
     assert_eq!(read(&env.output_path(&job, 0, "out")), format!("{seed}\n"));
     let mut again = env.command(&["continue", &job]);

@@ -235,6 +235,18 @@ impl LeaseVotes {
         granted > 0 && 2 * granted <= self.votes.len() && self.votes.values().any(held)
     }
 
+    /// Returns a silent node's error if the job holds the lease only by leaving such nodes out.
+    pub fn shortfall(&self, now: u64) -> Option<String> {
+        let state = |accepts_missing| Self { accepts_missing, ..self.clone() }.state(now);
+        match (state(self.accepts_missing), state(false)) {
+            (
+                LeaseState::Held { .. },
+                LeaseState::Missing(MissingLease::TooFewVotes { reason, .. }),
+            ) => Some(reason),
+            (LeaseState::Held { .. } | LeaseState::Missing(_) | LeaseState::Stolen(_), _) => None,
+        }
+    }
+
     /// Returns the state of the lease at `now`.
     pub fn state(&mut self, now: u64) -> LeaseState {
         let grants = |vote: &&Vote| vote.until > now;

@@ -1,5 +1,8 @@
 //! Checks the lease on a cluster before a job starts, and builds the lease request for its runner.
-use crate::{EngineError, EngineErrorCode, Session};
+use crate::{
+    EngineError, EngineErrorCode, Session, prepare::command_arguments::LOCAL_COMMAND_NAME,
+};
+use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, JobView, NodeHost};
 use quorate_ports::{
     Cluster, Lease, LeaseIdentity, LoginTransport, Nonce, PreemptedHolder, SharedDir,
@@ -7,10 +10,10 @@ use quorate_ports::{
 use quorate_ring::Topology;
 use quorate_runner::{FenceConfig, LeaseConfig, lease_holders, other_lease_holders};
 use quorate_schedule::{BorrowRefusal, LeaseHolder, NodePhase, Policy, lease_nodes};
-use quorate_spec::LeaseOptions;
+use quorate_spec::{LeaseOptions, shell_quote};
 use quorate_store::JobLock;
 use quorate_views::date_time;
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// Returns the nonce that identifies a job in leases. An imported copy has its own, because the
 /// first machine may come back.
@@ -27,9 +30,11 @@ pub(crate) struct LeaseSettings {
     pub(crate) options: LeaseOptions,
 }
 
-/// Returns `true` if a job needs the lease: it may take nodes down, or claims replicas.
-fn needs_lease(created: &JobDefinition) -> bool {
-    created.policy.needs_lease() && created.execution_site == ExecutionSite::Node
+/// Returns `true` if a job takes the lease: it may take nodes down or claims replicas, and it logs
+/// in to nodes.
+fn takes_lease(created: &JobDefinition) -> bool {
+    created.policy.needs_lease()
+        && !matches!(created.execution_site, ExecutionSite::Local { nodetool: true, .. })
 }
 
 /// Returns the directory on nodes in which the jobs of a cluster see each other. `dir` is
@@ -50,7 +55,8 @@ impl LeaseSettings {
     /// nonces.
     ///
     /// # Errors
-    /// Another job has the lease, and may not be preempted.
+    /// Another job has the lease, and may not be preempted. Or the job is new, and a node is in
+    /// maintenance under another `--lease-dir`.
     pub(crate) async fn check_holders(
         &self,
         session: &Session,
@@ -60,8 +66,15 @@ impl LeaseSettings {
         topology: &Topology,
         hosts: &[NodeHost],
     ) -> Result<Vec<PreemptedHolder>, EngineError> {
-        if !needs_lease(created) {
+        if !takes_lease(created) {
             return match &self.options.steal {
+                None if created.policy.needs_lease() => {
+                    session.caller.report(
+                        "warning: with --local-nodetool, the job takes no cluster lock, and sees \
+                         neither other jobs nor nodes in maintenance",
+                    );
+                    Ok(Vec::new())
+                }
                 None => Ok(Vec::new()),
                 // Such a job needed the lease in earlier releases, so command lines have the flag.
                 Some(_)
@@ -75,7 +88,7 @@ impl LeaseSettings {
                 }
                 Some(_) => Err(EngineError::usage(
                     "--steal-lease: this job needs no cluster lock, because it takes no node down \
-                     or runs on this machine",
+                     or has --local-nodetool",
                 )),
             };
         }
@@ -119,6 +132,13 @@ impl LeaseSettings {
             }
         };
         let others = other_lease_holders(logins.clone(), nodes, place, own).await;
+        for warning in &others.warnings {
+            session.caller.report(&format!("warning: {warning}"));
+        }
+        // A continued job cannot change its directory. It reads the marks of all directories.
+        if former.is_none() {
+            check_directory(created, &others.marked_elsewhere)?;
+        }
         let mut preempted = Vec::new();
         for tenant in others.jobs {
             let left = abandoned_job(session, &tenant).await;
@@ -170,13 +190,15 @@ impl LeaseSettings {
         operator: &str,
     ) -> Option<LeaseConfig> {
         let created = &view.definition;
-        needs_lease(created).then(|| {
+        takes_lease(created).then(|| {
             let (owner, host) = split_operator(operator).unwrap_or((operator, ""));
+            let is_local = created.execution_site != ExecutionSite::Node;
+            let command = if is_local { LOCAL_COMMAND_NAME } else { &created.command.name };
             let holder = LeaseHolder {
                 job: created.job.clone(),
                 owner: owner.into(),
                 host: host.into(),
-                command: created.command.name.clone(),
+                command: command.into(),
                 since: view.created_at / 1000,
             };
             // The runner fills in the number of the run.
@@ -191,10 +213,37 @@ impl LeaseSettings {
             LeaseConfig {
                 leases: logins.clone(),
                 lease: Lease { shared_dir, identity, preempted, release_count: 0 },
-                accepts_missing: self.options.accept_missing,
+                // A local command needs nothing of the nodes, so its runner only warns.
+                accepts_missing: self.options.accept_missing || is_local,
             }
         })
     }
+}
+
+/// Refuses a new job while a node is in maintenance under another `--lease-dir`. Only a pointer in
+/// the default directory leads to that mark, and reboots may remove the pointer. A job that ends a
+/// maintenance may always run, so that no directory can block the cluster for good.
+fn check_directory(
+    created: &JobDefinition,
+    marked_elsewhere: &BTreeMap<String, String>,
+) -> Result<(), EngineError> {
+    let JobDefinition { topology, hosts, command, .. } = created;
+    let marked = topology.ids().find_map(|node| {
+        let dir = marked_elsewhere.get(topology.node(node).host_id.as_ref()?.as_str())?;
+        Some((&hosts[node.index()].key, shell_quote(dir)))
+    });
+    let Some((key, dir)) = marked.filter(|_| !command.roles().has(CommandRole::EndsMaintenance))
+    else {
+        return Ok(());
+    };
+    Err(EngineError::not_started(format!(
+        "{key} is in maintenance, and its mark is in {dir}, which is not this job's lock directory"
+    ))
+    .hint(format!("add --lease-dir {dir}: all operators must use the same directory"))
+    .hint(format!(
+        "to move or give up that directory, first end the maintenance with `quorate node start \
+         {key}`"
+    )))
 }
 
 /// Splits `USER@HOST`. The user may be an e-mail address.

@@ -1,7 +1,11 @@
 //! Acquires and renews the cluster's lease in a background task, and builds and removes the fences
 //! of nodes.
 use super::{Driver, lease_requests::LeaseClient};
-use crate::{clock_wait::sleep_until_ms, host_calls::DriverMessage, locate::locator::NodeLocator};
+use crate::{
+    clock_wait::sleep_until_ms, host_calls::DriverMessage, journal_writer::RunnerJournal,
+    locate::locator::NodeLocator,
+};
+use quorate_journal::{ExecutionSite, Record};
 use quorate_ports::{Clock, Fence, Lease, LeaseResponse, Leases};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{
@@ -55,7 +59,7 @@ pub struct LeaseConfig {
     pub leases: Arc<dyn Leases>,
     /// The lease to request.
     pub lease: Lease,
-    /// Continue with the nodes that answer, however few (`--accept-missing-leases`).
+    /// Continue with the nodes that answer, however few (`--accept-missing-leases`, `par`).
     pub accepts_missing: bool,
 }
 
@@ -67,6 +71,8 @@ struct LeaseKeeper {
     clock: Arc<dyn Clock>,
     messages: UnboundedSender<DriverMessage>,
     votes: LeaseVotes,
+    /// The journal of a `par` job, until that has been warned that it runs without the lease.
+    unwarned: Option<RunnerJournal>,
     /// See [`quorate_schedule::Scheduler::lease_need`].
     need: watch::Receiver<LeaseNeed>,
     /// The nodes that store the lease.
@@ -269,6 +275,15 @@ impl LeaseKeeper {
             }
         }
         let state = self.votes.state(self.clock.now());
+        if let Some(reason) = self.votes.shortfall(self.clock.now())
+            && let Some(journal) = self.unwarned.take()
+        {
+            let text = format!(
+                "cannot store the cluster lock on enough nodes, so another job could take nodes \
+                 down at the same time: {reason}"
+            );
+            journal.write_later(Record::Warning { text });
+        }
         let is_stolen = matches!(state, LeaseState::Stolen(_));
         if reported != Some(discriminant(&state)) {
             self.report(state);
@@ -320,6 +335,7 @@ impl Driver {
             clock: self.deps.clock.clone(),
             messages: self.messages.clone(),
             votes,
+            unwarned: self.runs_commands_locally().then(|| self.journal.clone()),
             need: self.lease_need.subscribe(),
             nodes: BTreeSet::new(),
         };
@@ -331,6 +347,10 @@ impl Driver {
             }
         });
         Some(LeaseTask { task: task.abort_handle(), client, requests })
+    }
+
+    fn runs_commands_locally(&self) -> bool {
+        self.definition.execution_site != ExecutionSite::Node
     }
 
     pub(super) fn publish_lease_need(&self) {
@@ -367,8 +387,12 @@ impl Driver {
         }
     }
 
-    /// Returns the fence that keeps other jobs off a node while this job works there.
+    /// Returns the fence that keeps other jobs off a node while this job works there. An
+    /// action sets the fence where it runs, so a local command has none.
     pub(super) fn fence(&self, node: NodeId) -> Option<Fence> {
+        if self.runs_commands_locally() {
+            return None;
+        }
         let Lease { shared_dir, identity, preempted, .. } =
             self.deps.lease_config.as_ref()?.lease.clone();
         let abandoned_jobs =

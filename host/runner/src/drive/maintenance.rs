@@ -236,7 +236,7 @@ impl Driver {
         let was_down = |node: &NodeId| first.node(*node).status.liveness == Liveness::Down;
         Some(MarkWatch {
             check,
-            is_required: self.deps.lease_config.is_some() && !place.accepts_missing,
+            is_required: self.deps.lease_config.as_ref().is_some_and(|own| !own.accepts_missing),
             place,
             locator: self.locator.clone(),
             journal: self.journal.clone(),
