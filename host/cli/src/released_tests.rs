@@ -6,7 +6,7 @@ use crate::{
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use quorate_engine::{EngineError, bundled_manifests};
 use quorate_schedule::JobEnd;
-use std::{fs, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
 /// Returns the lines of this sample for each release, without comments and empty lines.
 fn golden_lines(name: &str) -> Vec<Vec<String>> {
@@ -61,17 +61,79 @@ fn check(verb: &Command, line: &str) -> Result<(), String> {
     }
 }
 
+/// Returns today's verbs and arguments, under each name of the program.
+fn programs() -> [Command; 3] {
+    let commands = CommandCatalog { manifests: bundled_manifests().unwrap(), unusable: Vec::new() };
+    [ProgramName::Quorate, ProgramName::Cstar, ProgramName::Cstarpar].map(|program| {
+        let mut tree = with_commands(Cli::command(), program, &commands);
+        tree.build();
+        tree
+    })
+}
+
 #[test]
 fn released_verbs_and_flags_still_exist() {
-    let commands = CommandCatalog { manifests: bundled_manifests().unwrap(), unusable: Vec::new() };
-    let programs =
-        [ProgramName::Quorate, ProgramName::Cstar, ProgramName::Cstarpar].map(|program| {
-            let mut tree = with_commands(Cli::command(), program, &commands);
-            tree.build();
-            tree
-        });
+    let programs = programs();
     for lines in golden_lines("command-line.txt") {
         check_release(&programs, &lines);
+    }
+}
+
+/// Returns the line of `command-line.txt` for an argument.
+fn argument_line(arg: &Arg) -> String {
+    let names = arg.get_index().map_or_else(|| spellings(arg).join(","), |index| index.to_string());
+    let range = arg.get_num_args().unwrap();
+    let repeats = arg.is_positional() && matches!(arg.get_action(), ArgAction::Append);
+    let arity = match (range.min_values(), range.max_values()) {
+        (_, 0) => "flag",
+        (0, _) => "optional-value",
+        (_, 1) if !repeats => "value",
+        _ => "values",
+    };
+    let required = if arg.is_required_set() { "!" } else { "" };
+    let values = arg.get_possible_values();
+    let choices = Vec::from_iter(values.iter().flat_map(|value| value.get_name_and_aliases()));
+    format!("{names} {arity}{required} {}", choices.join(",")).trim_end().to_owned()
+}
+
+/// Adds the path of a verb, and of those below it, to the line of each of their arguments.
+fn collect_arguments(
+    verb: &Command,
+    path: &str,
+    verbs_by_line: &mut BTreeMap<String, Vec<String>>,
+) {
+    for arg in verb.get_arguments() {
+        verbs_by_line.entry(argument_line(arg)).or_default().push(path.to_owned());
+    }
+    // Only quorate itself calls the hidden verbs.
+    for below in verb.get_subcommands().filter(|it| !it.is_hide_set() && it.get_name() != "help") {
+        for name in [below.get_name()].into_iter().chain(below.get_all_aliases()) {
+            collect_arguments(below, &format!("{path} {name}"), verbs_by_line);
+        }
+    }
+}
+
+/// With `QUORATE_COMMAND_LINE_FILE`, this test also writes the sample of a new release.
+#[test]
+fn todays_listing_passes_its_own_check() {
+    let (programs, mut verbs_by_line) = (programs(), BTreeMap::new());
+    for program in &programs {
+        collect_arguments(program, program.get_name(), &mut verbs_by_line);
+    }
+    let mut lines_by_verbs = BTreeMap::<_, Vec<_>>::new();
+    for (line, verbs) in verbs_by_line {
+        lines_by_verbs.entry(verbs).or_default().push(line);
+    }
+    let mut lines = Vec::new();
+    for (verbs, arguments) in lines_by_verbs {
+        lines.extend(verbs.chunks(5).map(|paths| format!("in {}", paths.join(", "))));
+        lines.extend(arguments);
+    }
+    assert!(lines.iter().any(|line| line == "--node,--host values"), "hidden aliases are missing");
+    check_release(&programs, &lines);
+    if let Some(file) = std::env::var_os("QUORATE_COMMAND_LINE_FILE") {
+        let head = "# The verbs and arguments, in the format of e8d04ec/command-line.txt.";
+        fs::write(file, format!("{head}\n{}\n", lines.join("\n"))).unwrap();
     }
 }
 
@@ -85,7 +147,7 @@ fn check_release(programs: &[Command], lines: &[String]) {
     };
     let (mut verbs, mut broken) = (Vec::new(), Vec::new());
     // The number of required arguments that each verb had.
-    let mut required = std::collections::BTreeMap::<&str, (&Command, usize)>::new();
+    let mut required = BTreeMap::<&str, (&Command, usize)>::new();
     let mut in_heading = false;
     for line in lines {
         if let Some(paths) = line.strip_prefix("in ") {
