@@ -2,6 +2,8 @@
 
 Rust and Go are type-checked for WebAssembly. Python and JavaScript have no compiler that would notice a missing
 item, so the release's tests run instead, as do those of Go.
+
+All releases share the build directories, so that today's libraries are compiled once.
 """
 
 import os
@@ -9,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import tomllib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -36,6 +39,19 @@ def examples(release: Path, language: str) -> list[Path]:
     return sorted(found)
 
 
+def is_unchanged(release: Path, folder: Path) -> bool:
+    """Returns whether this checkout has every file of a released folder, with the same content."""
+    files = [(file, ROOT / file.relative_to(release)) for file in folder.rglob("*") if file.is_file()]
+    return all(today.is_file() and today.read_bytes() == file.read_bytes() for file, today in files)
+
+
+def unchanged_crates(release: Path) -> list[str]:
+    """Returns the names of the crates that the ordinary build of `plugins` compiles from the same source."""
+    manifests = [*release.glob("plugins/*/Cargo.toml"), *release.glob("plugins/*/*/Cargo.toml")]
+    unchanged = [manifest for manifest in manifests if is_unchanged(release, manifest.parent)]
+    return sorted(tomllib.loads(manifest.read_text())["package"]["name"] for manifest in unchanged)
+
+
 def check_rust(release: Path) -> None:
     """Checks the released commands, strategies and libraries as users of today's libraries."""
     plugins = release / "plugins"
@@ -55,6 +71,7 @@ def check_rust(release: Path) -> None:
     # This library does not use the SDK, and names every field of `Manifest`, which
     # compatibility.md tells plugins not to do. The plugin `script` is checked against today's.
     shutil.rmtree(plugins / "lib/script-header")
+    skipped = [f"--exclude={name}" for name in unchanged_crates(release)]
     for number, example in enumerate(examples(release, "rust")):
         package = shutil.copytree(example, plugins / f"examples/{number}")
         (package / "Cargo.toml").write_text(RUST_EXAMPLE.format(number=number))
@@ -64,7 +81,7 @@ def check_rust(release: Path) -> None:
     variables = {"RUSTC_WORKSPACE_WRAPPER": "", "CARGO_INCREMENTAL": "0"}
     # The build of the bundled components already has the macros.
     components = ["--profile", "quick", "--target-dir", f"{TARGET}/debug/build/quorate-components"]
-    run(ROOT, *check, *components, "--workspace", "--target", "wasm32-wasip2", **variables)
+    run(ROOT, *check, *components, "--workspace", *skipped, "--target", "wasm32-wasip2", **variables)
     run(ROOT, *check, "--package", "example-*", "--tests", "--target-dir", "plugins/target", **variables)
 
 
@@ -107,3 +124,11 @@ def test_released_source_builds(archive: Path, check: Callable[[Path], None], di
     with tarfile.open(archive) as files:
         files.extractall(directory)
     check(directory)
+
+
+def test_only_identical_crates_are_skipped(directory: Path) -> None:
+    for name in ("commands/restart", "commands/run", "commands/seeds", "script"):
+        shutil.copytree(ROOT / "plugins" / name, directory / "plugins" / name)
+    (directory / "plugins/commands/run/src/lib.rs").write_text("// An older version.\n")
+    (directory / "plugins/commands/seeds/src/removed_since.rs").touch()
+    assert unchanged_crates(directory) == ["command-restart", "command-script"]
