@@ -10,6 +10,7 @@ import pytest
 
 from tests.server.ground import Ground, add_idle_cluster, upload
 from tests.server.test_databases import expect_refusal
+from tests.support.paths import ROOT
 from tests.support.s3_server import BUCKET, S3Server
 from tests.support.tools import installed
 from tests.support.waits import wait_for
@@ -54,6 +55,23 @@ def test_encrypted_backup_of_postgres_restores_a_wiped_machine(ground: Ground) -
         assert "The server is suspended" in review.stdout and "cluster idle: " in review.stderr, review
         assert "works again" in new.run("server", "review", "--accept", **login).stdout
         assert new.run("audit", "verify", **login).returncode == 0
+
+
+def test_released_backup_of_postgres_is_restored(ground: Ground) -> None:
+    samples = sorted((ROOT / "tests/golden").glob("*/postgres-backup.tar.zst"))
+    assert samples
+    for sample in samples:
+        ground.postgres.create_database(name := f"backup_of_{sample.parent.name}")
+        options = ground.postgres.options(name)
+        server = ground.server_in(ground.directory / name, *options)
+        done = server.run("server", "restore", sample, *options)
+        assert "restored 1 cluster" in done.stdout, done
+        with server:
+            assert {task["state"] for task in server.admin.items("tasks")} == {"done", "stopped"}
+            assert server.admin.items("schedules")
+            login = {"QUORATE_SERVER": server.url, "QUORATE_TOKEN_FILE": str(server.home / "server/admin-token")}
+            verified = server.run("audit", "verify", **login)
+            assert verified.returncode == 0, verified
 
 
 @pytest.fixture

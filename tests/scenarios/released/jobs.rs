@@ -1,6 +1,6 @@
 //! Databases and export files of released versions open, and their unfinished jobs continue.
 use super::{
-    SampleEnv,
+    SampleEnv, extract, order_cells,
     samples::{differences, golden, json_lines, of_all_releases, text},
 };
 use crate::{procedure_helpers::per_node, test_env::CliOutput};
@@ -56,8 +56,12 @@ async fn released_databases_open_with_all_records() {
         let store = SqliteStore::open(&home).unwrap();
         let mut jobs = store.jobs().await.unwrap();
         assert_eq!(Some(&store.find("last").await.unwrap()), jobs.last());
-        // Before schema 5, every job counts as active. Since then, the two stopped jobs do not.
-        let stopped = if dump == golden("1d9d2f63/state.sql") { 2 } else { 0 };
+        // Before schema 5, every job counts as active. Since then, stopped jobs do not.
+        let stopped = match dump.parent().unwrap().file_name().unwrap().to_str().unwrap() {
+            "1d9d2f63" => 2,
+            "93571e54" => 3,
+            _ => 0,
+        };
         assert_eq!(store.active_jobs().await.unwrap().len(), jobs.len() - stopped);
         jobs.sort();
         let mut read = Vec::new();
@@ -152,6 +156,44 @@ async fn stopped_format_5_jobs_continue_to_their_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopped_format_6_jobs_continue_to_their_end() {
+    let recorded = SampleEnv::with_database(&golden("93571e54/state.sql")).await;
+    let env = &recorded.0;
+    recorded.continue_job("par-stopped", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    recorded.assert_par_ran_for_the_rest();
+    recorded.continue_job("restart-stopped", &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
+    recorded.continue_job("repair-stopped", &[]).await.code(0);
+    assert_eq!(env.nodetool_counts("repair"), [0, 1, 1]);
+    recorded.0.shutdown_unharmed().await;
+}
+
+/// The release was killed between the journalled intent to drain the second node and that drain.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn killed_restart_is_replayed_by_released_component() {
+    let recorded = SampleEnv::with_database(&golden("93571e54/state.sql")).await;
+    let (env, job) = (&recorded.0, "restart-cut-off");
+    extract(&golden("93571e54/components.tar.xz"), &env.home.path().join(".quorate/components"));
+
+    // With another boot id, the node would count as rebooted, and its drain as lost.
+    let node = env.sim.address(1);
+    let probe = ["--node", &node, "--impact", "none", "--command", "true"];
+    let probe = env.run_job("run", &probe).await.code(0).job_id();
+    let path = "$.record.intended.sent.boot";
+    let update = "UPDATE record SET body = json_set(body, ?2, ?3)
+                  WHERE job = ?1 AND body ->> '$.record.intended.node' = 1";
+    let boot = recorded.journalled(&probe, path);
+    assert_eq!(recorded.database().execute(update, [job, path, &boot]).unwrap(), 2);
+
+    let output = recorded.continue_job(job, &[]).await.code(0).assert_stdout("all 3 nodes done");
+    assert!(!output.out.contains(REPLACED), "{}", output.out);
+    output.assert_stderr("continuing where it was interrupted, at `nodetool drain`");
+    assert_eq!(env.launch_counts(), [0, 1, 1]);
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 1]);
+    recorded.0.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_run_is_replayed_by_its_own_component_only() {
     let recorded = SampleEnv::with_database(&golden("e8d04ec/state.sql")).await;
     let (sim, job) = (&recorded.0.sim, "run-cut-off");
@@ -213,7 +255,7 @@ async fn released_export_file_is_imported_and_continues() {
 }
 
 async fn import_and_continue(file: PathBuf) {
-    let recorded = SampleEnv::start().await;
+    let recorded = SampleEnv::start(&file).await;
     let env = &recorded.0;
     env.run_cli(&["jobs", "import", file.to_str().unwrap()]).await.code(0);
 
@@ -245,15 +287,15 @@ async fn released_backup_is_restored() {
 }
 
 async fn restore_from(store: PathBuf) {
-    let recorded = SampleEnv::start().await;
+    let recorded = SampleEnv::start(&store).await;
     let env = &recorded.0;
-    let rows = env.order_rows();
+    let rows = order_cells(env);
     env.delete_order_sstables();
     let download = format!("cp -R \"{}/$REMOTE_DIR/.\" \"$LOCAL_DIR\"", store.display());
     let mut flags = crate::backup::restore_flags("backup-nightly", &download);
     flags.extend(["--yes-through", "load"]);
     env.run_job_on_seed("restore", &flags).await.code(0);
     assert!(!rows[0].is_empty());
-    assert_eq!(env.order_rows()[0], rows[0]);
+    assert_eq!(order_cells(env)[0], rows[0]);
     recorded.0.shutdown_unharmed().await;
 }

@@ -1,11 +1,11 @@
 //! Command lines of released versions end with the same exit code, and print the same JSON keys.
 use super::{
-    SampleEnv,
-    samples::{golden, json_lines, of_all_releases, text},
+    SampleEnv, extract,
+    samples::{entries, golden, json_lines, of_all_releases, text},
 };
 use crate::component_source::compile;
 use serde_json::Value;
-use std::{collections::BTreeSet, fs, path::Path, process::Command};
+use std::{collections::BTreeSet, fs, path::Path};
 
 /// Returns the path and type of every member that has a value.
 ///
@@ -36,13 +36,19 @@ pub(super) fn assert_keeps_members(old: &Value, new: &Value, what: &str) {
     assert!(gone.is_empty(), "{what}: {gone:?} are gone from {new}");
 }
 
-/// Builds the released `restart`, which the calls install. Today's needs other grants.
-async fn released_restart() -> Vec<u8> {
+/// Returns the `restart` that a release's calls install, since today's may need other grants. For a
+/// release without a kept component, builds the source of 1d9d2f63.
+async fn released_restart(calls: &Path) -> Vec<u8> {
+    let kept = calls.with_file_name("components.tar.xz");
+    if kept.exists() {
+        let directory = tempfile::tempdir().unwrap();
+        extract(&kept, directory.path());
+        let [restart] = &entries(directory.path())[..] else { panic!("expected one component") };
+        return fs::read(restart).unwrap();
+    }
     // A fixed path gives the same component each time, which the cache then knows.
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("released-restart");
-    let mut tar = Command::new("python3");
-    tar.args(["-m", "tarfile", "--extract"]).arg(golden("1d9d2f63/plugin-source.tar.xz"));
-    assert!(tar.arg(&directory).status().unwrap().success());
+    extract(&golden("1d9d2f63/plugin-source.tar.xz"), &directory);
     let file = directory.join("restart.wasm");
     let source = directory.join("plugins/commands/restart/src/lib.rs");
     compile(source.to_str().unwrap(), "cdylib", None, &file).await;
@@ -51,19 +57,22 @@ async fn released_restart() -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn released_calls_keep_exit_codes_and_json_keys() {
-    let restart = released_restart().await;
     for calls in of_all_releases("calls.jsonl") {
         let recorded = SampleEnv::with_database(&calls.with_file_name("state.sql")).await;
         let env = &recorded.0;
         let old_lock = text(&calls.with_file_name("plugins.lock"));
         let lock = env.home.path().join(".quorate/plugins.lock");
         fs::write(&lock, &old_lock).unwrap();
-        fs::write(env.home.path().join("restart.wasm"), &restart).unwrap();
+        fs::write(env.home.path().join("restart.wasm"), released_restart(&calls).await).unwrap();
 
         for call in json_lines(&recorded.relocate(&text(&calls))) {
             let line = call["args"].as_str().unwrap();
             let output = env.run_cli(&line.split(' ').collect::<Vec<_>>()).await;
-            assert_eq!(call["exit"], output.code, "{line}\n{}\n{}", output.out, output.err);
+            // The repairs in a sample become overdue ten days after its release.
+            let is_overdue =
+                line.starts_with("repairs status") && output.out.contains("\"overdue\"");
+            let expected = if is_overdue { &Value::from(1) } else { &call["exit"] };
+            assert_eq!(*expected, output.code, "{line}\n{}\n{}", output.out, output.err);
             if let Some(old) = call.get("output") {
                 // One object, or a job's events, of which the sample has the last.
                 let whole = serde_json::from_str(&output.out);

@@ -41,7 +41,12 @@ fn action_survives_disconnect_and_output_resumes() {
 
 #[test]
 fn action_of_the_released_supervisor_is_followed_and_not_repeated() {
-    let released = include_str!("../../../../../tests/golden/1d9d2f63/supervisor.txt");
+    follow_action_of(include_str!("../../../../../tests/golden/1d9d2f63/supervisor.txt"));
+    follow_action_of(include_str!("../../../../../tests/golden/93571e54/supervisor.txt"));
+}
+
+/// Starts an action with the shell code of a released supervisor, and follows it with today's.
+fn follow_action_of(released: &str) {
     let action = sh("echo x >>count; until [ -f go ]; do sleep 0.02; done; echo ended; exit 3");
     let made = bundle(&action, Duration::from_secs(1)).unwrap().text.unwrap();
     let text = [made.strip_suffix(bundle::SUPERVISE.as_str()).unwrap(), released].concat();
