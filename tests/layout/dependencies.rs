@@ -20,7 +20,7 @@ const RULES: [(&str, &[&str]); 36] = [
     ("wasm", &["contract", "journal", "ports", "ring", "schedule", "spec"]),
     // An OpenSSH client, and nothing of what runs at its other end.
     ("ssh", &["ports"]),
-    ("actions", &["ports", "ssh"]),
+    ("actions", &["ring", "ports", "ssh"]),
     ("sql", &["ports", "tls"]),
     ("store", &["contract", "journal", "ports", "ring", "schedule", "sql"]),
     ("notify", &["ports", "spec", "tls"]),

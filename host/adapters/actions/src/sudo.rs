@@ -2,6 +2,7 @@
 //! refusals.
 use crate::remote::{LOADER, POSIX_LOADER};
 use quorate_ports::{Exit, TransportErrorKind};
+use quorate_ring::parse::{SudoDenial, sudoers_hint};
 use quorate_ssh::{TransportFault, one_line};
 
 /// Options for `sudo -n -H`, under which everything on a node then runs: supervisors and their
@@ -64,35 +65,21 @@ impl SudoOptions {
         exit: Option<Exit>,
     ) -> Option<TransportFault> {
         let user = self.target_user();
-        let cause = DenialCause::from_output(printed, exit)?;
-        let what = match cause {
-            DenialCause::NotInstalled => format!("there is no sudo in the PATH of {login}"),
-            DenialCause::PasswordRequired => {
-                format!("{login} needs a password to become {user}")
+        let allow = || sudoers_hint(&format!("{login} ALL=({user}) NOPASSWD: ALL"));
+        let (what, hint) = match SudoDenial::from_output(printed) {
+            _ if is_sudo_missing(printed) => (
+                format!("there is no sudo in the PATH of {login}"),
+                format!("install sudo, or remove --sudo and log in with --ssh-username {user}"),
+            ),
+            Some(denial @ SudoDenial::UnknownUser) => (
+                denial.text(login, user),
+                "pass a user that exists on the node: --sudo=USER".into(),
+            ),
+            Some(denial) => (denial.text(login, user), denial.hint(login).unwrap_or_else(allow)),
+            None if is_from_sudo(printed, exit) => {
+                (format!("{login} may not become {user}"), allow())
             }
-            DenialCause::NoRule => format!("no rule lets {login} become {user}"),
-            DenialCause::TtyRequired => format!("{login} needs a terminal (requiretty)"),
-            DenialCause::UnknownUser => format!("unknown user {user}"),
-            DenialCause::NotSetuid => "sudo itself has no root privileges".to_owned(),
-            DenialCause::Other => format!("{login} may not become {user}"),
-        };
-        let rule = |line: &str| {
-            format!("on the node, run `visudo -f /etc/sudoers.d/quorate` and add the line: {line}")
-        };
-        let hint = match cause {
-            DenialCause::NotInstalled => {
-                format!("install sudo, or remove --sudo and log in with --ssh-username {user}")
-            }
-            DenialCause::TtyRequired => rule(&format!("Defaults:{login} !requiretty")),
-            DenialCause::UnknownUser => {
-                "pass a user that exists on the node: --sudo=USER".to_owned()
-            }
-            DenialCause::NotSetuid => {
-                "sudo must be setuid root, and its container or service must allow that".to_owned()
-            }
-            DenialCause::PasswordRequired | DenialCause::NoRule | DenialCause::Other => {
-                rule(&format!("{login} ALL=({user}) NOPASSWD: ALL"))
-            }
+            None => return None,
         };
         let mut message = format!("sudo denied: {what}");
         let printed = one_line(printed);
@@ -126,55 +113,20 @@ fn config_fault(message: String) -> TransportFault {
     TransportFault::new(TransportErrorKind::Configuration, message)
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum DenialCause {
-    NotInstalled,
-    PasswordRequired,
-    NoRule,
-    TtyRequired,
-    UnknownUser,
-    NotSetuid,
-    Other,
+/// Returns `true` if the login shell says that it finds no sudo.
+fn is_sudo_missing(printed: &str) -> bool {
+    let text = printed.to_lowercase();
+    ["sudo: not found", "sudo: command not found", "command: sudo", "not found: sudo"]
+        .iter()
+        .any(|words| text.contains(words))
 }
 
-impl DenialCause {
-    /// Recognises the messages of sudo 1.8 and 1.9. In another language, every cause except a
-    /// missing sudo is [`DenialCause::Other`].
-    fn from_output(printed: &str, exit: Option<Exit>) -> Option<Self> {
-        let text = printed.to_lowercase();
-        let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
-        if mentions(&[
-            "sudo: not found",
-            "sudo: command not found",
-            "command: sudo",
-            "not found: sudo",
-        ]) {
-            return Some(Self::NotInstalled);
-        }
-        if mentions(&[
-            "password is required",
-            "no askpass program",
-            "required to read the password",
-        ]) {
-            return Some(Self::PasswordRequired);
-        }
-        if mentions(&["must have a tty"]) {
-            return Some(Self::TtyRequired);
-        }
-        if mentions(&["not in the sudoers", "is not allowed to", "may not run sudo"]) {
-            return Some(Self::NoRule);
-        }
-        if mentions(&["unknown user"]) {
-            return Some(Self::UnknownUser);
-        }
-        if mentions(&["no new privileges", "setuid", "effective uid is not 0"]) {
-            return Some(Self::NotSetuid);
-        }
-        // sudo exits with 1 and starts its lines with its name.
-        let failed = exit.is_none_or(|exit| exit == Exit::Code(1));
-        let names_itself = text.lines().any(|line| line.trim_start().starts_with("sudo:"));
-        (failed && names_itself && !text.contains("sudo: sh:")).then_some(Self::Other)
-    }
+/// Returns `true` for a refusal in any language: sudo exits with 1 and starts its lines with its
+/// name.
+fn is_from_sudo(printed: &str, exit: Option<Exit>) -> bool {
+    let text = printed.to_lowercase();
+    let names_itself = text.lines().any(|line| line.trim_start().starts_with("sudo:"));
+    exit.is_none_or(|exit| exit == Exit::Code(1)) && names_itself && !text.contains("sudo: sh:")
 }
 
 #[cfg(test)]

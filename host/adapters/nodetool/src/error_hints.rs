@@ -75,6 +75,9 @@ pub(crate) fn for_cause(invocation: &Invocation, cause: FailureCause) -> String 
             | FailureCause::Usage,
             _,
         ) => see(jmx_hint(cause)),
+        (FailureCause::Sudo(denial), _) => {
+            denial.hint("SSH_USER").unwrap_or_else(|| jmx_hint(cause).to_owned())
+        }
         _ => jmx_hint(cause).to_owned(),
     }
 }
@@ -128,7 +131,7 @@ fn jmx_hint(cause: FailureCause) -> &'static str {
         | FailureCause::SmallHeap
         | FailureCause::NoClasses
         | FailureCause::NeedsRoot
-        | FailureCause::Sudo
+        | FailureCause::Sudo(_)
         | FailureCause::NeedsTerminal
         | FailureCause::NoContainer
         | FailureCause::ContainerStopped
@@ -165,7 +168,7 @@ fn launcher_hint(cause: FailureCause) -> &'static str {
             "add --sudo to run everything on the nodes as root, or --nodetool 'sudo nodetool' for \
              nodetool only"
         }
-        FailureCause::Sudo => {
+        FailureCause::Sudo(_) => {
             "allow the SSH user to run it without a password: add NOPASSWD to sudoers (run visudo \
              on the node)"
         }

@@ -36,7 +36,7 @@ fn parse_output(
 }
 
 /// Messages, each with a part of its hint.
-const HINTS: [(&str, &str); 47] = [
+const HINTS: [(&str, &str); 49] = [
     (
         "nodetool: Failed to connect to '127.0.0.1:7199' - SecurityException: 'Authentication failed! Credentials required'.",
         "add --jmx-username NAME",
@@ -143,6 +143,8 @@ const HINTS: [(&str, &str); 47] = [
     ("sudo: a password is required", "NOPASSWD"),
     ("sudo: a terminal is required to read the password; either use the -S option", "NOPASSWD"),
     ("sudo: no tty present and no askpass program specified", "NOPASSWD"),
+    ("sudo: sorry, you must have a tty to run sudo", "Defaults:SSH_USER !requiretty"),
+    ("sudo: unknown user cassandra", "a user that exists"),
     ("ann is not in the sudoers file.", "NOPASSWD"),
     (
         "Sorry, user ann is not allowed to execute '/usr/bin/nodetool status' as root on db1.",

@@ -26,6 +26,7 @@ mod replication_options;
 mod ring;
 mod status;
 mod statusbinary_version;
+mod sudo_denial;
 mod tablestats;
 mod unknown_prefix;
 
@@ -50,5 +51,6 @@ pub use replication_options::{
 pub use ring::ring;
 pub use status::{StatusRow, load_bytes, members, status};
 pub use statusbinary_version::{statusbinary, version};
+pub use sudo_denial::{SudoDenial, sudoers_hint};
 pub use tablestats::tablestats_keyspaces;
 pub use unknown_prefix::{OutputStart, classify_start};

@@ -17,6 +17,15 @@ report() {
   printf 'service\t%s\t%s\t%s\n' "$1" "$(printf %s "$2" | tr '\t\n' '  ')" "$3"
 }
 
+# report_sudo OUTPUT COMMAND. Passes on a refusal of sudo, whose cause the host reads from OUTPUT.
+report_sudo() {
+  printf 'service\tsudo'
+  for field in "$login" "${user:-root}" "$2" "$1"; do
+    printf '\t%s' "$(printf %s "$field" | tr '\t\n' '  ')"
+  done
+  echo
+}
+
 unchecked() {
   report unchecked "cannot check that $login may stop and start Cassandra: $1" \
     "try it on one node first, with --stop-after 1"
@@ -178,20 +187,19 @@ check_sudo() {
     esac
     [ $# -eq 0 ] || shift
   done
-  sudoers="allow it in sudoers with NOPASSWD, or name another command with --service"
   if ! said=$(sudo -n -l ${user:+-u "$user"} ${group:+-g "$group"} -- "$@" 2>&1); then
     case $said in
     *'command not found'*) report missing "sudo does not find $1" "$other" ;;
     *[Uu]sage:*) unchecked "this sudo cannot list what it allows" ;;
-    *) report denied "sudo does not let $login run without a password: $*" "$sudoers" ;;
+    *) report_sudo "$said" "$*" ;;
     esac
     return
   fi
   # The list also has commands that need a password. `-v` succeeds if none does.
-  if [ "$uid" != 0 ] && ! sudo -n -v >/dev/null 2>&1; then
+  if [ "$uid" != 0 ] && ! refusal=$(sudo -n -v 2>&1); then
     case $(sudo -n -ll ${user:+-u "$user"} ${group:+-g "$group"} -- "$@" 2>&1) in
     *'!authenticate'*) ;;
-    *'Sudoers entry'*) report denied "sudo asks $login for a password to run: $*" "$sudoers" && return ;;
+    *'Sudoers entry'*) report_sudo "$refusal" "$*" && return ;;
     *) unchecked "sudo may ask for a password" ;;
     esac
   fi

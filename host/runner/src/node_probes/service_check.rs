@@ -2,6 +2,7 @@
 //!
 //! The preflight, `doctor` and the wait condition `service-controllable` all run `service.sh`.
 use quorate_ports::{Query, QueryOutput};
+use quorate_ring::parse::SudoDenial;
 use quorate_schedule::{ServiceIssue, ServiceIssueKind};
 use std::time::Duration;
 
@@ -29,10 +30,15 @@ pub(crate) fn parse_issues(answer: &QueryOutput) -> Vec<ServiceIssue> {
     let printable = |text: &str| text.chars().filter(|c| !c.is_control()).take(400).collect();
     let mut issues = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("service\t")) {
+        let sudo;
         let (kind, text, hint) = match line.split('\t').collect::<Vec<_>>()[..] {
             ["end"] => return issues,
             ["missing", text, hint] => (ServiceIssueKind::Missing, text, hint),
             ["denied", text, hint] => (ServiceIssueKind::Denied, text, hint),
+            ["sudo", login, user, command, printed] => {
+                sudo = explain_sudo(login, user, command, printed);
+                (ServiceIssueKind::Denied, &*sudo.0, &*sudo.1)
+            }
             ["unchecked", text, hint] => (ServiceIssueKind::Unchecked, text, hint),
             _ => continue,
         };
@@ -43,6 +49,20 @@ pub(crate) fn parse_issues(answer: &QueryOutput) -> Vec<ServiceIssue> {
     }
     issues.push(unchecked_issue(&format!("the check ended early with {}", answer.exit)));
     issues
+}
+
+/// Returns the text and the hint for a command that sudo refuses. `sudo -l` prints nothing if no
+/// rule allows the command.
+fn explain_sudo(login: &str, user: &str, command: &str, printed: &str) -> (String, String) {
+    let denial = SudoDenial::from_output(printed);
+    let why = match denial {
+        Some(denial) => denial.text(login, user),
+        None if printed.is_empty() => "no rule allows it".into(),
+        None => printed.into(),
+    };
+    let allow = "allow it in sudoers with NOPASSWD, or name another command with --service";
+    let hint = denial.and_then(|denial| denial.hint(login)).unwrap_or_else(|| allow.into());
+    (format!("sudo does not let {login} run '{command}': {why}"), hint)
 }
 
 /// Returns the finding for a check that gave no answer.

@@ -17,10 +17,15 @@ case $* in
    [ -n "$UNIT_RULE" ] || { echo 'Failed to start cassandra.service: Access denied' >&2; exit 4; } ;;
 esac"#;
 
-/// Allows the commands that match `$ALLOWED`; with `$PASSWORD`, only after a password.
+/// Allows the commands that match `$ALLOWED`; with `$PASSWORD`, only after a password. With
+/// `$REQUIRETTY`, it wants a terminal unless the file `sudoers` exempts the login.
 const SUDO: &str = r#"
+if [ -n "$REQUIRETTY" ] && ! grep -qsx 'Defaults:ops !requiretty' sudoers; then
+  echo 'sudo: sorry, you must have a tty to run sudo' >&2; exit 1
+fi
 mode=$2
-[ "$mode" != -v ] || { [ -z "$PASSWORD" ]; exit; }
+[ "$mode$PASSWORD" != -v1 ] || { echo 'sudo: a password is required' >&2; exit 1; }
+[ "$mode" != -v ] || exit 0
 shift 3
 case $* in $ALLOWED) ;; *) exit 1 ;; esac
 [ "$mode" != -ll ] || echo 'Sudoers entry: /etc/sudoers'
@@ -157,10 +162,22 @@ fn sudo_must_allow_both_verbs_without_password() {
         ("sudo service cassandra {verb}", "ALLOWED=service_*", None),
         (template, "ALLOWED=systemctl_stop_*", Some((Denied, "systemctl start cassandra"))),
         (template, "ALLOWED=nodetool", Some((Denied, "systemctl stop cassandra"))),
-        (template, "ALLOWED=* PASSWORD=1", Some((Denied, "for a password"))),
+        (template, "ALLOWED=* PASSWORD=1", Some((Denied, "needs a password"))),
         ("sudo systemctl {verb} casandra", "ALLOWED=*", Some((Missing, "no unit casandra"))),
         ("sudo -i systemctl {verb} cassandra", "", Some((Unchecked, "sudo is given -i"))),
     ]);
+}
+
+#[test]
+fn requiretty_is_named_with_its_fix() {
+    let machine = FakeMachine::with_systemd();
+    let check = || machine.check("sudo -n systemctl {verb} cassandra", "ALLOWED=* REQUIRETTY=1");
+    let issue = check().remove(0);
+    assert_eq!(issue.kind, Denied);
+    assert!(issue.text.ends_with("ops needs a terminal (requiretty)"), "{issue:?}");
+    let (_, line) = issue.hint.split_once("add the line: ").unwrap();
+    fs::write(machine.0.path().join("sudoers"), line).unwrap();
+    assert_eq!(check(), []);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 //!
 //! Several lines may give a cause, for example from a wrapper that tries two ports. "Nothing runs
 //! there" then counts only if no line contradicts it, because a restart relies on it.
-use super::{error::is_unprintable, known_noise};
+use super::{error::is_unprintable, known_noise, sudo_denial::SudoDenial};
 use alloc::{string::String, vec::Vec};
 
 /// Maximum length of a reported message.
@@ -53,8 +53,8 @@ pub enum FailureCause {
     Usage,
     /// It wants to be run by root.
     NeedsRoot,
-    /// `sudo` wants a password, or refuses.
-    Sudo,
+    /// `sudo` refuses.
+    Sudo(SudoDenial),
     /// It wants a terminal.
     NeedsTerminal,
     /// There is no such container, or pod.
@@ -122,7 +122,7 @@ const NODETOOL_PATTERNS: [CausePattern; 29] = [
 ];
 
 /// Patterns for Java's launcher, Cassandra's scripts, and wrappers of nodetool or cqlsh.
-const LAUNCHER_PATTERNS: [CausePattern; 50] = [
+const LAUNCHER_PATTERNS: [CausePattern; 44] = [
     (FailureCause::NoJava, &["Unable to find java executable"]),
     (FailureCause::NoJava, &["java: command not found"]),
     (FailureCause::NoJava, &["java: not found"]),
@@ -155,12 +155,6 @@ const LAUNCHER_PATTERNS: [CausePattern; 50] = [
     (FailureCause::NeedsRoot, &["must run as root"]),
     (FailureCause::NeedsRoot, &["only be run as root"]),
     (FailureCause::NeedsRoot, &["run this as root"]),
-    (FailureCause::Sudo, &["sudo: ", "a password is required"]),
-    (FailureCause::Sudo, &["sudo: ", "a terminal is required"]),
-    (FailureCause::Sudo, &["sudo: ", "no tty present"]),
-    (FailureCause::Sudo, &["sudo: ", "you must have a tty"]),
-    (FailureCause::Sudo, &["is not in the sudoers file"]),
-    (FailureCause::Sudo, &["Sorry, user ", " is not allowed to execute "]),
     (FailureCause::NeedsTerminal, &["the input device is not a TTY"]),
     (FailureCause::NoContainer, &["No such container"]),
     (FailureCause::NoContainer, &["no container with name or ID"]),
@@ -315,7 +309,11 @@ fn classify_lines<'a>(command: &str, text: &'a str) -> Vec<(&'a str, Option<Fail
 fn cause(command: &str, line: &str) -> Option<FailureCause> {
     let fits = |(_, texts): &&CausePattern| texts.iter().all(|text| line.contains(text));
     let own = if command == "cqlsh" { &[] } else { &NODETOOL_PATTERNS[..] };
-    own.iter().chain(&LAUNCHER_PATTERNS).find(fits).map(|(cause, _)| *cause)
+    let known = own.iter().chain(&LAUNCHER_PATTERNS).find(fits).map(|(cause, _)| *cause);
+    // Other programs use some of sudo's words too.
+    let is_sudo =
+        ["sudo: ", "sudoers", "run sudo", "Sorry, user "].iter().any(|s| line.contains(s));
+    known.or_else(|| SudoDenial::from_output(is_sudo.then_some(line)?).map(FailureCause::Sudo))
 }
 
 fn truncate(line: &str) -> &str {

@@ -150,7 +150,7 @@ fn nodetool_patterns_do_not_apply_to_cqlsh() {
     assert_eq!((found.message.as_str(), found.cause), (text, None));
     assert_eq!(
         classify_failure("cqlsh", "sudo: a password is required", "").cause,
-        Some(FailureCause::Sudo)
+        Some(FailureCause::Sudo(SudoDenial::PasswordRequired))
     );
 }
 
