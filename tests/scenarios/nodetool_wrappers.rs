@@ -4,6 +4,7 @@ use crate::{
     file_cluster::{CASES, FileCluster},
     test_env::{RunningCli, TestEnv, write_script},
 };
+use quorate_sim::NodetoolFault;
 use std::{fs, time::Duration};
 
 const PLAN: [&str; 2] = ["plan", "par"];
@@ -239,4 +240,26 @@ async fn known_errors_have_hints() {
         let output = case.run(&PLAN, FIRST, &command).await.code(3);
         output.assert_stderr(message).assert_stderr(hint);
     }
+}
+
+/// Plain nodetool on the second node reaches the first, as on a machine that runs both.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodetool_that_reaches_a_peer_is_named() {
+    let env = TestEnv::new(1, 3, 1).await.without_jmx();
+    env.sim.break_nodetool(1, Some(NodetoolFault::Reaches(0))).unwrap();
+    let (node, hint) = (env.sim.nodes()[1].address.to_string(), "with --nodetool or --jmx-port");
+    let mut job = RunningCli::new(env.spawn_job("restart", &["--plain", "--node", &node]));
+    job.wait_for_line_with_all(&["waiting: ", "several Cassandras", hint]).await;
+    env.run_cli(&["cancel", &job.job_id()]).await.code(0);
+    job.finish().await.assert_stdout("cancelled");
+    assert_eq!(env.nodetool_counts("drain"), [0; 3]);
+    env.run_job("restart", &["--node", &node, "--jmx-port", "7199"]).await.code(0);
+    assert_eq!(env.nodetool_counts("drain"), [0, 1, 0]);
+
+    let map = env.home.path().join("map").display().to_string();
+    fs::write(&map, format!("{node} {node}\n")).unwrap();
+    let run = ["--host-map", &map, "--impact", "none", "--command", "true"];
+    env.run_job("run", &run).await.code(3).assert_stderr(hint);
+    env.run_job("run", &[&run[..], &["--nodetool", "nodetool -p 7199"]].concat()).await.code(0);
+    env.shutdown().await;
 }

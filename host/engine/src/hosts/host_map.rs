@@ -331,8 +331,11 @@ impl HostMap {
                         }
                     };
                     let what = format!("{host} is the wrong node: {difference}");
-                    return Err(EngineError::not_started(what)
-                        .hint("check its entry in --host-map or the inventory, HostName in the ssh_config, and DNS"));
+                    let map = "check its entry in --host-map or the inventory, HostName in the \
+                        ssh_config, and DNS";
+                    let several = "if the machine runs several Cassandras, select the right one \
+                        with --nodetool or --jmx-port";
+                    return Err(EngineError::not_started(what).hint(map).hint(several));
                 }
                 (Ok(_), _) => {}
                 (Err(error), _) if meant.status == NodeStatus::UP_NORMAL => {

@@ -3,6 +3,10 @@ use crate::locate::node_identity::query_mismatch;
 use quorate_ports::{Cluster, ClusterErrorKind, NodeHost, NodeKey};
 use quorate_ring::{NodeId, Topology};
 
+/// The hint for a host on which another node answers. That need not mean a changed address.
+const SEVERAL_CASSANDRAS_HINT: &str = "If that machine runs several Cassandras, nodetool reaches \
+    the wrong one: cancel the job, and in a new one select Cassandra with --nodetool or --jmx-port";
+
 /// Returns the first of `hosts` that is `node`, whose name in the job is `key`.
 ///
 /// If `is_named`, the operator named the first host for this node. That host is accepted without
@@ -20,13 +24,14 @@ pub(crate) async fn find_host(
     is_shown_up: impl Future<Output = bool>,
 ) -> Result<String, String> {
     let mut is_shown_up = Some(is_shown_up);
-    let mut failures = Vec::new();
+    let (mut failures, mut has_other_node) = (Vec::new(), false);
     for (index, host) in hosts.iter().enumerate() {
         let target = NodeHost { key: key.clone(), host: host.clone() };
         match query_mismatch(cluster, topology, node, &target).await {
             Ok(None) => return Ok(host.clone()),
             Ok(Some(mismatch)) => {
                 failures.push(format!("{host} is another node, with {mismatch}"));
+                has_other_node = true;
                 if is_named && index == 0 {
                     break; // Whoever said so must know of it.
                 }
@@ -48,5 +53,6 @@ pub(crate) async fn find_host(
             }
         }
     }
-    Err(failures.join("; "))
+    let why = failures.join("; ");
+    Err(if has_other_node { format!("{why}. {SEVERAL_CASSANDRAS_HINT}") } else { why })
 }
