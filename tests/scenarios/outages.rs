@@ -2,7 +2,7 @@
 //! jobs left behind, and copies of a job.
 use crate::shared_cache::home_with_shared_cache;
 use crate::test_env::{RunningCli, TestEnv, operator_command, wait_for_exit, wait_for_file};
-use quorate_sim::{CqlSpec, ProcessPhase, SimRelease};
+use quorate_sim::{CqlSpec, ProcessPhase, SimRelease, SimSpec};
 use std::{
     fs,
     path::Path,
@@ -23,7 +23,8 @@ fn address(env: &TestEnv, node: usize) -> String {
 /// Begins a restart of node 0 that waits for the file `go` after this nodetool command. Returns
 /// when the job knows that node 1 has died meanwhile.
 async fn restart_beside_a_death(after: &str) -> (TestEnv, RunningCli) {
-    let env = TestEnv::from_spec(TestEnv::cql_spec(1, CqlSpec::default())).await;
+    let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
+    let env = TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await;
     let nodetool = env.waiting_nodetool(after);
     let words = ["--plain", "--host", &address(&env, 0), "--nodetool", &nodetool];
     let mut job = RunningCli::new(env.spawn_job("restart", &words));
@@ -47,10 +48,19 @@ async fn restart_serves_and_waits_while_a_neighbour_is_dead() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn drained_node_is_brought_back_beside_a_dead_neighbour() {
-    let (env, job) = restart_beside_a_death("drain").await;
+    let (env, mut job) = restart_beside_a_death("drain").await;
+    let cause = format!(
+        "{0} is down, so too few nodes answer; run `quorate node start {0}",
+        address(&env, 1)
+    );
+    job.wait_for_line(&cause).await;
     env.sim.wait_until(Duration::from_secs(60), |sim| sim.serves_clients(0)).await.unwrap();
     assert_eq!(env.sim.phase(1), ProcessPhase::Down);
-    env.sim.start_node(1);
+    env.run_cli(&["show", &job.job_id()]).await.assert_stdout(&cause);
+    let explained = env.run_cli(&["explain", &job.job_id(), &address(&env, 0)]).await.code(0);
+    assert!(!explained.assert_stdout(&cause).out.contains("skip"));
+    let start = format!("node start @1 --seed-host @2 {}", env.access_flags());
+    env.expect_cli(&start, 0, "verified healthy").await;
     job.finish().await.code(0);
     env.shutdown().await;
 }

@@ -34,7 +34,7 @@ use crate::{
     observe::{
         claim_readings::ClaimReadings,
         liveness_monitor::LivenessMonitor,
-        rounds::{RoundRunner, log_round},
+        rounds::{RoundError, RoundRunner, log_round},
     },
     recovery_plan::RecoveryPlan,
     stop_request::{StopRequest, wait_for_detach},
@@ -77,7 +77,7 @@ struct ActiveRound {
 }
 
 /// The result of a round; `Ok(None)` if it was cut short.
-type RoundResult = Result<Option<Round>, String>;
+type RoundResult = Result<Option<Round>, RoundError>;
 
 /// A node may start to wait for its confirmation during a round that does not ask it. That round is
 /// hurried once it is this old, and no sooner: otherwise nodes that come back one after the other
@@ -252,7 +252,7 @@ struct Driver {
 /// What woke the loop.
 enum Wakeup {
     Message(DriverMessage),
-    Round(Result<Round, String>),
+    Round(Result<Round, RoundError>),
     Stop(StopRequest),
     /// The task of a run has ended, after its last message.
     RunJoined,
@@ -423,7 +423,10 @@ impl Driver {
                 }
                 Wakeup::Message(DriverMessage::JournalFailed(error)) => return Err(error.into()),
                 Wakeup::Round(Ok(round)) => JobEvent::RoundObserved(round),
-                Wakeup::Round(Err(why)) => JobEvent::RoundFailed(why),
+                Wakeup::Round(Err(RoundError::NoMajority(why))) => JobEvent::RoundFailed(why),
+                Wakeup::Round(Err(RoundError::ObserversDown(nodes))) => {
+                    JobEvent::ObserversDown(nodes)
+                }
                 Wakeup::Stop(StopRequest::StopStarting) if !self.is_stop_requested() => {
                     self.signal_stop_event()
                 }
@@ -537,7 +540,8 @@ fn earlier(deadline: Option<u64>, at: u64) -> u64 {
 async fn round_result(round: &mut Option<ActiveRound>) -> RoundResult {
     match round {
         Some(ActiveRound { result, .. }) => {
-            result.await.unwrap_or_else(|_| Err("the status poll was aborted".into()))
+            let aborted = |_| Err(RoundError::NoMajority("the status poll was aborted".into()));
+            result.await.unwrap_or_else(aborted)
         }
         None => std::future::pending().await,
     }

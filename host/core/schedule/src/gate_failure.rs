@@ -1,6 +1,10 @@
 //! [`GateFailure`]: the reasons why a node is not confirmed yet.
 use crate::{GaugeExcess, Suspicion};
-use alloc::{format, string::String};
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
 use quorate_ring::{HostId, NodeId, NodeStatus, Topology};
 use serde::{Deserialize, Serialize};
 
@@ -50,6 +54,8 @@ pub enum GateFailure {
     Suspected(Suspicion),
     /// There was no usable round. Holds the cause.
     NoRound(String),
+    /// There was no usable round, because these observers are down.
+    ObserversDown(Vec<NodeId>),
     /// The node's address now has another host id: Cassandra started as a new node, without its
     /// data.
     #[serde(rename = "other-node")]
@@ -87,7 +93,11 @@ impl GateFailure {
     pub fn may_be_down(&self) -> bool {
         matches!(
             self,
-            Self::NotUp { .. } | Self::NoAnswer(_) | Self::Suspected(_) | Self::NoRound(_)
+            Self::NotUp { .. }
+                | Self::NoAnswer(_)
+                | Self::Suspected(_)
+                | Self::NoRound(_)
+                | Self::ObserversDown(_)
         )
     }
 
@@ -105,7 +115,7 @@ impl GateFailure {
             Self::SameProcess => "same-process",
             Self::GaugeExceeded(excess) => excess.gauge.gate_name(),
             Self::Suspected(_) => "suspected",
-            Self::NoRound(_) => "no-round",
+            Self::NoRound(_) | Self::ObserversDown(_) => "no-round",
             Self::HostIdChanged { .. } => "other-node",
             Self::StillInRing { .. } => "still-in-ring",
             Self::StillUp { .. } => "still-up",
@@ -155,6 +165,9 @@ impl GateFailure {
             Self::GaugeExceeded(excess) => format!("it {}", excess.text()),
             Self::Suspected(suspicion) => format!("it {}", suspicion.text()),
             Self::NoRound(why) => format!("cannot poll the cluster: {why}"),
+            Self::ObserversDown(nodes) => {
+                format!("cannot poll the cluster: {}", observers_down_text(topology, nodes))
+            }
             Self::HostIdChanged { old, new } => format!(
                 "it came back with host id {new} instead of {old}: check if its data directory \
                  was empty or not mounted. If you replaced the node on purpose, run `quorate skip \
@@ -162,4 +175,12 @@ impl GateFailure {
             ),
         }
     }
+}
+
+/// Says that rounds fail because these observers are down, and how to start them.
+pub(crate) fn observers_down_text(topology: &Topology, nodes: &[NodeId]) -> String {
+    let names: Vec<_> = nodes.iter().map(|id| topology.node(*id).address.to_string()).collect();
+    let starts: Vec<_> = names.iter().map(|name| format!("`quorate node start {name}`")).collect();
+    let verb = if nodes.len() == 1 { "is" } else { "are" };
+    format!("{} {verb} down, so too few nodes answer; run {}", names.join(", "), starts.join(", "))
 }

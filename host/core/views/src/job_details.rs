@@ -165,7 +165,11 @@ fn node_detail(view: &JobView, node: NodeId, run: &NodeRun, running: bool) -> St
         (_, NodePhase::Confirming) => gate(),
         (Some(Outcome::Done(text) | Outcome::Skipped(text)), _) => text.clone(),
         (None, NodePhase::Running) if !running => interrupted_text(view, node),
-        (None, NodePhase::Running) => view.progress.get(&node).cloned().unwrap_or_default(),
+        (None, NodePhase::Running) => {
+            let is_acting = view.actions.get(&node).is_some_and(|action| action.close.is_none());
+            let gate = (!is_acting && run.gate.is_some()).then(gate);
+            Vec::from_iter(view.progress.get(&node).cloned().into_iter().chain(gate)).join(": ")
+        }
         // The reason that held it when the job ended is out of date.
         (None, NodePhase::Waiting) if running => hold_reason(view, run)
             .map(|reason| reason_text(&view.definition, topology, &reason))

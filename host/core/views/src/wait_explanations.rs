@@ -8,7 +8,9 @@ use crate::{
 };
 use quorate_journal::{JobDefinition, JobView};
 use quorate_ring::{MemberAccount, NodeId, Topology};
-use quorate_schedule::{HoldReason, LeaseHolder, MissingLease, NodePhase, OutCause, Outcome};
+use quorate_schedule::{
+    GateFailure, HoldReason, LeaseHolder, MissingLease, NodePhase, OutCause, Outcome,
+};
 use serde_json::{Value, json};
 
 /// Renders a reason as JSON: `kind` is a word and `text` a sentence; the rest depends on the kind.
@@ -167,7 +169,11 @@ fn node_state_text(
         {
             let text = confirmation_text(view, run, now);
             let job = &view.definition.job;
-            match run.gate.as_ref().is_some_and(|gate| gate.may_be_down()) {
+            // A skip does not help if the cause is another node.
+            let may_stay_down = |gate: &GateFailure| {
+                gate.may_be_down() && !matches!(gate, GateFailure::ObserversDown(_))
+            };
+            match run.gate.as_ref().is_some_and(may_stay_down) {
                 true => format!(": {text}; to stop waiting, run `quorate skip {job} {key}`"),
                 false => format!(": {text}"),
             }

@@ -45,6 +45,14 @@ pub(crate) struct RoundRunner {
     closed_port_answers: Mutex<BTreeMap<NodeId, (u64, OwnStateResult)>>,
 }
 
+/// The reason why at most half of a round's observers answered.
+pub(crate) enum RoundError {
+    /// These observers are down. With them, the round would have had its majority.
+    ObserversDown(Vec<NodeId>),
+    /// Any other reason. The text includes the first failure.
+    NoMajority(String),
+}
+
 /// How long to wait for the remaining answers once most observers have answered, if a node gains
 /// from the round's end.
 const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -98,11 +106,11 @@ impl RoundRunner {
     /// then says nothing about the subjects that had not answered.
     ///
     /// # Errors
-    /// At most half of the observers answered. The text includes the first failure.
+    /// At most half of the observers answered.
     pub(crate) async fn run_round(
         self: Arc<Self>,
         request: RoundRequest,
-    ) -> Result<Option<Round>, String> {
+    ) -> Result<Option<Round>, RoundError> {
         let mut collector = RoundCollector {
             started_at: self.clock.now(),
             rounds: self,
@@ -395,13 +403,20 @@ impl RoundCollector {
             || starters.iter().any(unread)
     }
 
-    fn finish(mut self) -> Result<Round, String> {
+    fn finish(mut self) -> Result<Round, RoundError> {
         let (observers, given) = (self.request.observers.len(), self.answers.views.len());
         if self.observers_asked_at.is_some() && observers > 0 && given * 2 <= observers {
+            let mut down = self.request.observers;
+            down.retain(|node| self.answers.is_down(*node));
+            if (given + down.len()) * 2 > observers {
+                down.sort_unstable();
+                return Err(RoundError::ObserversDown(down));
+            }
             let first = self.answers.failures.into_iter().next().or(self.answers.schema_error);
             let first = first.map(|first| format!("; {first}")).unwrap_or_default();
             let silent = observers - given;
-            return Err(format!("{silent} of {observers} polled nodes did not answer{first}"));
+            let text = format!("{silent} of {observers} polled nodes did not answer{first}");
+            return Err(RoundError::NoMajority(text));
         }
         let (ended_at, cost) = (self.rounds.clock.now(), self.cost());
         // A subject whose gauges are late is late, as with any other answer of its own.

@@ -402,11 +402,57 @@ async fn command_that_waited_without_lease_needs_it_again() {
         env.cluster.mute.lock().unwrap().insert(3);
         sleep(Duration::from_secs(60)).await;
         assert_eq!(env.trace.starting_with("released ").len(), 3);
+        // Gossip shows the silent node as up, so it is not called down.
+        assert!(env.trace.has("1 of 2 polled nodes did not answer"));
         *leases.answer.lock().unwrap() = Box::new(|_| Ok(LeaseResponse::Held(anna())));
         env.cluster.mute.lock().unwrap().clear();
         sleep(Duration::from_secs(300)).await;
         assert_eq!(env.trace.starting_with("act ").len(), 1);
         *leases.answer.lock().unwrap() = Box::new(mine);
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+/// Of three nodes, the job has one and another dies. The third shows it as down.
+#[tokio::test(start_paused = true)]
+async fn down_observer_is_named_and_seldom_polled() {
+    let (env, _leases) = leased_job(3, Box::new(mine));
+    let meanwhile = async {
+        env.trace.wait_for("act ").await;
+        env.cluster.mute.lock().unwrap().insert(3);
+        env.cluster.down.lock().unwrap().insert(3);
+        sleep(Duration::from_secs(5)).await;
+        assert_eq!(env.trace.starting_with("released ").len(), 3);
+        sleep(Duration::from_secs(600)).await;
+        let job = view(&env).job;
+        let text = "cannot poll the cluster: 10.0.0.3 is down, so too few nodes answer; run \
+                    `quorate node start 10.0.0.3`";
+        assert_eq!(job.nodes()[&NodeId(0)].gate.as_ref().unwrap().text(job.topology()), text);
+        assert_eq!(env.trace.starting_with("act ").len(), 1);
+        let polls = env.trace.starting_with("query 3 status").len();
+        assert!(polls < 25, "{polls}");
+        env.cluster.mute.lock().unwrap().clear();
+        env.cluster.down.lock().unwrap().clear();
+    };
+    assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
+}
+
+/// Two of three nodes die before the job's first round.
+#[tokio::test(start_paused = true)]
+async fn waiting_node_names_each_down_observer() {
+    let (env, _leases) = leased_job(3, Box::new(mine));
+    env.cluster.mute.lock().unwrap().extend([2, 3]);
+    env.cluster.down.lock().unwrap().extend([2, 3]);
+    let meanwhile = async {
+        sleep(Duration::from_secs(5)).await;
+        assert_eq!(env.trace.starting_with("released ").len(), 3);
+        let job = view(&env).job;
+        let text = job.nodes()[&NodeId(0)].held.as_ref().unwrap().text(job.topology());
+        let starts = "run `quorate node start 10.0.0.2`, `quorate node start 10.0.0.3`";
+        assert!(text.contains("10.0.0.2, 10.0.0.3 are down") && text.ends_with(starts), "{text}");
+        assert!(env.trace.starting_with("act ").is_empty());
+        env.cluster.mute.lock().unwrap().clear();
+        env.cluster.down.lock().unwrap().clear();
     };
     assert_eq!(tokio::join!(env.drive(), meanwhile).0, Ok(Some(JobEnd::Completed)));
 }

@@ -230,7 +230,12 @@ impl Watchlist {
                 // show that the node is not back.
                 let says_less = match &run.gate {
                     _ if run.phase == NodePhase::Waiting => true,
-                    None | Some(GateFailure::NotUp { .. } | GateFailure::NoRound(_)) => false,
+                    None
+                    | Some(
+                        GateFailure::NotUp { .. }
+                        | GateFailure::NoRound(_)
+                        | GateFailure::ObserversDown(_),
+                    ) => false,
                     Some(_) => true,
                 };
                 (!(proves_nothing && says_less)).then_some(RoundVerdict::Unconfirmed(gate))

@@ -27,6 +27,8 @@ pub enum JobEvent {
     RoundObserved(Round),
     /// A round failed. Holds the cause.
     RoundFailed(String),
+    /// A round lacked its majority because these observers are down.
+    ObserversDown(Vec<NodeId>),
     /// The runner's machine slept for this many milliseconds. Any round in progress is discarded.
     Slept(u64),
     /// An action starts on the node. Earlier observations of the node no longer count.

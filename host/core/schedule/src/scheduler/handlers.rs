@@ -14,6 +14,7 @@ use super::{
 use crate::{
     CheckedProposal, GateFailure, HoldReason, Instruction, IssuedInstruction, LeaseState,
     NodeGroup, NodePhase, NodeRun, Outcome, Round, RoundCost, StopCause, Transition,
+    gate_failure::observers_down_text,
 };
 use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 use quorate_contract::STAYS_OUT;
@@ -71,6 +72,11 @@ impl Scheduler {
                 }
             }
             JobEvent::RoundFailed(reason) => self.on_round_failed(reason, now),
+            JobEvent::ObserversDown(nodes) => {
+                let reason = observers_down_text(self.job.topology(), &nodes);
+                self.observed.history.note_failure(nodes.clone(), now);
+                self.hold_without_round(GateFailure::ObserversDown(nodes), reason, now);
+            }
             JobEvent::Slept(ms) => {
                 let seconds = ms.div_ceil(1000);
                 let reason = format!(
@@ -227,13 +233,18 @@ impl Scheduler {
         false
     }
 
-    /// Handles a round that proves nothing, and resets every healthy streak.
+    /// Handles a round that proves nothing.
     fn on_round_failed(&mut self, reason: String, now: u64) {
-        self.observed.history.note_failure(now);
+        self.observed.history.note_failure(Vec::new(), now);
+        self.hold_without_round(GateFailure::NoRound(reason.clone()), reason, now);
+    }
+
+    /// Resets every healthy streak with `gate`, and holds every start for `reason`.
+    fn hold_without_round(&mut self, gate: GateFailure, reason: String, now: u64) {
         self.watchlist.reset_streaks();
         let watched: Vec<_> = self.watchlist.nodes().copied().collect();
         for node in watched {
-            self.record_unconfirmed(node, GateFailure::NoRound(reason.clone()), now);
+            self.record_unconfirmed(node, gate.clone(), now);
         }
         self.observed.rounds.note_failure(reason);
     }

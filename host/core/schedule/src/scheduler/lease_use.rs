@@ -178,10 +178,12 @@ impl LeaseUse {
         let soaks = job.soaks_until().is_some_and(|until| now < until);
         // A stage of claims has no rounds, so it cannot see that the cause is a dead node.
         let fails_check = job.active_nodes().any(|node| activity.is_held_by_failed_check(node));
+        // The job has just told the operator to start those nodes, which needs the lease.
+        let has_named_nodes = !activity.observed.history.down_observers().is_empty();
+        let delay_ms = if has_named_nodes { 0 } else { RELEASE_AFTER_MS };
         let yields = rests && is_suspended && (job.paused().is_some() || soaks || fails_check)
             || is_blocked
-                && (self.is_idle
-                    || activity.is_blocked_for(self.blocked_since, RELEASE_AFTER_MS, now));
+                && (self.is_idle || activity.is_blocked_for(self.blocked_since, delay_ms, now));
         let is_idle = is_suspended && job.window_hold().is_some() || yields && self.state.is_some();
         if is_idle && self.state.is_some() {
             self.require();

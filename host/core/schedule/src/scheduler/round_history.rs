@@ -14,6 +14,9 @@ const LARGE_RING: usize = 64;
 /// How long the rounds of such a ring keep observers that answer by JMX.
 const LARGE_RING_TURN_MS: u64 = 30_000;
 
+/// The longest pause between two rounds that fail because observers are down.
+const MAX_DOWN_PAUSE_MS: u64 = 60_000;
+
 /// The facts about past rounds that are needed to time the next one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RoundHistory {
@@ -42,6 +45,10 @@ pub(super) struct RoundHistory {
     got_no_views: bool,
     /// A round of this process has failed, however long ago.
     ever_failed: bool,
+    /// The down observers that made the newest round fail.
+    down_observers: Vec<NodeId>,
+    /// Since when they have made every round fail.
+    down_since: u64,
 }
 
 impl RoundHistory {
@@ -76,9 +83,13 @@ impl RoundHistory {
         self.ended_at = now;
         self.duration_ms = round.ended_at.saturating_sub(round.queried_at);
         self.got_no_views = self.wants_views && round.views.is_empty();
+        self.down_observers.clear();
     }
 
-    pub(super) fn note_failure(&mut self, now: u64) {
+    pub(super) fn note_failure(&mut self, down_observers: Vec<NodeId>, now: u64) {
+        if self.down_observers != down_observers {
+            (self.down_observers, self.down_since) = (down_observers, now);
+        }
         self.begin_turn(now);
         self.cost = RoundCost::Full;
         self.ended_at = now;
@@ -92,6 +103,19 @@ impl RoundHistory {
 
     pub(super) fn observers(&self) -> &[NodeId] {
         &self.observers
+    }
+
+    pub(super) fn down_observers(&self) -> &[NodeId] {
+        &self.down_observers
+    }
+
+    /// Returns the least pause after the newest round. It grows while down observers make rounds
+    /// fail, since that lasts until somebody starts them and each such round starts JVMs.
+    pub(super) fn min_pause_ms(&self) -> u64 {
+        match self.down_observers.is_empty() {
+            true => 0,
+            false => (self.ended_at.saturating_sub(self.down_since) / 2).min(MAX_DOWN_PAUSE_MS),
+        }
     }
 
     pub(super) fn turn(&self) -> u64 {

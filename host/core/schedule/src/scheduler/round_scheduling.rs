@@ -250,14 +250,14 @@ impl RoundPlanner<'_> {
             || self.holds.values().any(by_cluster)
     }
 
-    /// Returns `true` if the port of a node that waits for confirmation has opened since the newest
-    /// round began.
+    /// Returns `true` if the port of a down observer, or of a node that waits for confirmation, has
+    /// opened since the newest round began.
     fn has_watched_port_reopened(&self) -> bool {
         let is_back = |node: &NodeId| {
             self.observed.monitor.liveness().reopened_at(*node)
                 > Some(self.observed.history.started_at())
         };
-        self.watchlist.nodes().any(is_back)
+        self.watchlist.nodes().chain(self.observed.history.down_observers()).any(is_back)
     }
 
     /// Returns when the next regular round starts: normally after the pause. If only the rest of a
@@ -294,7 +294,7 @@ impl RoundPlanner<'_> {
             true => self.quick_pause_ms(),
             false => self.job.policy().round_pause_ms,
         };
-        self.observed.history.ended_at() + pause_ms
+        self.observed.history.ended_at() + pause_ms.max(self.observed.history.min_pause_ms())
     }
 
     /// Returns the pause after a cheap round. It grows with the time since the job last advanced.

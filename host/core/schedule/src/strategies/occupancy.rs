@@ -88,7 +88,7 @@ impl<'a> Occupancy<'a> {
         // Trust only rounds of this run: the journal may show a node as out long after it serves
         // again.
         let is_seen = |run: &NodeRun| match &run.gate {
-            None | Some(GateFailure::NoRound(_)) => false,
+            None | Some(GateFailure::NoRound(_) | GateFailure::ObserversDown(_)) => false,
             Some(_) => true,
         };
         // A node that rounds no longer query stays out until it runs.

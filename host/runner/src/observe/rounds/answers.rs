@@ -1,7 +1,7 @@
 //! The answers of the nodes during one round, as they arrive.
 use super::member_matching::NodesByAddress;
 use quorate_ports::{ClusterError, OwnState, SchemaReport};
-use quorate_ring::NodeId;
+use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{Gauge, Measurements, RingView, SubjectReport, SubjectState};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -81,6 +81,17 @@ impl RoundAnswers {
     /// Returns `true` if a subject reports that it serves clients.
     pub(super) fn serves(&self, node: NodeId) -> bool {
         matches!(self.own.get(&node), Some(Ok(own)) if own.serving)
+    }
+
+    /// Returns `true` if the node sent no view, and all views show it as down. That may be the view
+    /// of a minority, so it explains a failed round and must permit nothing.
+    pub(super) fn is_down(&self, node: NodeId) -> bool {
+        let mut views = self.views.iter().chain(self.own_views.values().flatten()).peekable();
+        let shows_down = |view: &RingView| {
+            view.observer != node
+                && view.statuses.get(&node).is_some_and(|status| status.liveness == Liveness::Down)
+        };
+        views.peek().is_some() && views.all(shows_down)
     }
 
     /// Returns `true` if some of a subject's own answers are missing.

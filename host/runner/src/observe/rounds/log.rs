@@ -3,7 +3,7 @@ use quorate_schedule::Round;
 
 /// Logs the result of [`super::RoundRunner::run_round`]. Leaves out the text of a failure, which
 /// may quote a node's output.
-pub(crate) fn log_round(result: &Result<Option<Round>, String>) {
+pub(crate) fn log_round<E>(result: &Result<Option<Round>, E>) {
     match result {
         Ok(Some(round)) => {
             let ms = round.ended_at.saturating_sub(round.started_at);
