@@ -195,6 +195,10 @@ replace() {
     [ -z "$backup" ] || check_backup
   fi
   new_mode=${wish:-$new_mode}
+  # A write within listed directories makes no such file, not even as a copy or a backup.
+  if [ -n "$limited" ] && [ "$(((0$new_mode | 0${backup:+$mode}) & 06000))" != 0 ]; then
+    fail "$path or its backup would get the setuid or setgid bit of another file; nothing was changed"
+  fi
   if [ -n "$dry" ]; then
     size=$bytes mode=${new_mode#0} modified=$(date +%s)
     return 0

@@ -38,5 +38,17 @@ pub(super) fn check_file(scopes: &Scopes, call: &FileCall) -> Result<(), CallErr
         FileOperation::Copy(source, options) => readable(source).map(|()| options)?,
     };
     writable(&call.path)?;
+    // Such a file would give its owner's rights outside the listed directories. The node checks a
+    // mode that comes from another file.
+    let sets_id =
+        |mode: &&String| u32::from_str_radix(mode, 8).is_ok_and(|bits| bits & 0o6000 != 0);
+    if let Some(mode) = options.mode.as_ref().filter(sets_id)
+        && scopes.list(Scope::WritableDirectories).is_some()
+    {
+        return Err(CallError::Denied(format!(
+            "the mode {mode} has the setuid or setgid bit, which `writable-directories` does not \
+             allow"
+        )));
+    }
     options.backup.as_deref().map_or(Ok(()), writable)
 }

@@ -200,3 +200,30 @@ fn links_do_not_lead_out_of_listed_directories() {
     }
     assert_eq!(["rw2/new", "rw/stolen"].map(|name| conf.text(name)), [None, None]);
 }
+
+#[test]
+fn listed_directories_inherit_no_setuid_or_setgid_bit() {
+    for mode in [0o4755, 0o2755] {
+        let conf = ConfDir::new();
+        fs::set_permissions(conf.path(ODD), Permissions::from_mode(mode)).unwrap();
+        let limits =
+            ["readable", "writable"].map(|key| format!("{key}={}", conf.path("").display()));
+        let copy = |more: &[&str]| {
+            let mut script = script_command(conf.0.path(), SCRIPT.as_bytes(), b"");
+            script.arg("copy").arg(conf.path("copy")).args(&limits).args(more);
+            script
+                .arg(format!("source={}", conf.path(ODD).display()))
+                .output()
+                .unwrap()
+                .status
+                .code()
+        };
+        assert_eq!(copy(&[]), Some(1));
+        for own_mode in ["mode=", "mode=755"] {
+            assert_eq!(conf.write("", "new", &[&limits[0], &limits[1], own_mode]), Some(1));
+        }
+        assert_eq!((conf.entries(), conf.text(ODD).as_deref()), (2, Some("old")));
+        assert_eq!((copy(&["mode=755"]), conf.ownership_and_mode("copy").2), (Some(0), 0o755));
+        assert_eq!((conf.write("", "new", &[]), conf.ownership_and_mode(ODD).2), (Some(0), mode));
+    }
+}
