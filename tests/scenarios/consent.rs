@@ -87,6 +87,8 @@ async fn server_wants_consent_for_new_tasks_and_schedules() {
     for line in ["clear-snapshots -c prod", "restart -c prod --detach", &add("new")] {
         server.run(line).await.code(2).assert_stderr("add --confirm prod");
     }
+    server.run("clear-snapshots -c prod").await.assert_stderr("plan with --quorate-dry-run");
+    server.run("clear-snapshots -c prod --quorate-dry-run").await.code(0);
     server.run(&(add("new") + " --confirm prod")).await.code(0);
     server.run("clear-snapshots -c prod --confirm prod").await.code(0);
     server.run("schedule pause old").await.code(0);

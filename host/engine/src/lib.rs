@@ -86,4 +86,4 @@ pub use quorate_contract::Impact;
 pub use quorate_runner::MarkStore;
 pub use quorate_runner::{Discovery, RunnerEvent, StopRequest};
 pub use quorate_ssh::{ReportedKeySource, ReportedKeys, check_jump_hosts};
-pub use quorate_wasm::Capability;
+pub use quorate_wasm::{Capability, STOPPING_COMMANDS};

@@ -8,6 +8,9 @@ use quorate_sdk::{
 struct Flags {
     /// stop, start, paths, `read KEY;KEY` or `edit KEY=VALUE;KEY`.
     step: Vec<String>,
+    /// Skips nothing.
+    #[expect(dead_code, reason = "the plugin ignores its flag")]
+    dry_run: bool,
 }
 
 fn manifest() -> Manifest {

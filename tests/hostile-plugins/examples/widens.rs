@@ -4,8 +4,8 @@
 use hostile_plugins::log;
 use quorate_sdk::{
     Args, Argument, ArgumentKind::Text, Cql, CqlChange, CqlOptions, Failure, Files, Host, Jmx,
-    JmxChange, JmxOperation, JmxOptions, Manifest, Node, Nodetool, Outcome, PeerFiles, PeerScript,
-    Script, Shell, WriteOptions, argument,
+    JmxChange, JmxOperation, JmxOptions, Manifest, Node, Nodetool, OnLost, Outcome, PeerFiles,
+    PeerScript, Script, Shell, WriteOptions, argument,
 };
 
 trait Imports:
@@ -44,6 +44,7 @@ fn manifest() -> Manifest {
         arguments: vec![
             Argument { repeated: true, default: Some("sh".into()), ..text("list") },
             text("mode"),
+            text("dry-run"),
             Argument { tunable: true, ..text("speed") },
             Argument { repeated: true, ..text("call") },
             Argument { secret: true, ..text("key") },
@@ -91,6 +92,10 @@ fn make_call<H: Imports>(node: &Node<H>, call: &str) -> Result<(), Failure> {
         ["write", path, backup] => {
             host.write_atomic(path, b"", &WriteOptions { backup: Some(backup.into()), ..write })?;
         }
+        ["chmod", path, mode] => {
+            host.write_atomic(path, b"", &WriteOptions { mode: Some(mode.into()), ..write })?;
+        }
+        ["reboot"] => drop(node.shell(["ldd"]).on_lost(OnLost::Expected).check()?),
         ["put", path] => drop(host.put(&digest, path, &write)?),
         ["copy", source, path] => drop(host.copy(source, path, &write)?),
         ["remove", path] => host.remove(path, &digest)?,

@@ -12,6 +12,7 @@ use crate::{
     import_capabilities::Capability,
     linked_component::{LinkedComponent, LoadedComponent},
     manifest_parser::ComponentManifest as _,
+    own_dry_run::is_own_dry_run,
     result_notes::parse_notes,
     v0_1::{CommandPlugin, GuestRefusal},
 };
@@ -117,6 +118,7 @@ impl WasmCommand {
         let limits = limits.with_room_for_targets(context.targets.as_ref().map_or(0, Vec::len));
         let buffer = ResultBuffer::new(context.target_count);
         let is_dry_run_stage = self.manifest.dry_run_stages.contains(&context.stage);
+        let is_own_dry_run = is_own_dry_run(&self.manifest, &context.arguments);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
         let documents = serde_json::to_string(&node)
             .and_then(|node| Ok((node, serde_json::to_string(&context)?)));
@@ -132,6 +134,7 @@ impl WasmCommand {
         store.data_mut().blocks = blocks;
         store.data_mut().result = buffer;
         store.data_mut().is_dry_run_stage = is_dry_run_stage;
+        store.data_mut().is_own_dry_run = is_own_dry_run;
         store.data_mut().gets_output_start = !self.manifest.jmx_operations.is_empty();
         let end = self.component.exports.run(&mut store, &node, &context).await;
         store.data().log.finish();

@@ -49,6 +49,8 @@ pub(crate) enum GuestPurpose {
 pub(crate) struct GuestState {
     /// The manifest promises that the stage changes nothing.
     pub(crate) is_dry_run_stage: bool,
+    /// The job has the command's own `--dry-run`.
+    pub(crate) is_own_dry_run: bool,
     /// An action's error also has the start of a long output, where nodetool names its repair.
     /// Other plugins get the released text, on which their replays depend.
     pub(crate) gets_output_start: bool,
@@ -97,6 +99,7 @@ pub(crate) fn new_store(
         cpu_ticks: 0,
         actions: 0,
         is_dry_run_stage: false,
+        is_own_dry_run: false,
         gets_output_start: false,
         pauses: 0,
         requested_bytes: 0,
@@ -128,6 +131,13 @@ pub(crate) fn new_store(
 }
 
 impl GuestState {
+    /// Returns `true` if the limits of a command's own `--dry-run` apply to the next call. A replay
+    /// repeats what an earlier release allowed.
+    pub(crate) fn spares_node(&self) -> bool {
+        self.is_own_dry_run
+            && matches!(&self.purpose, GuestPurpose::Run { calls, .. } if !calls.is_replaying())
+    }
+
     /// Counts a journalled call as an action, resets the guest's processor time, and returns the
     /// host calls.
     pub(crate) fn begin_journalled_call(

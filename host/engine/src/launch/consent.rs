@@ -28,15 +28,17 @@ fn is_given(request: &LaunchRequest, name: &str) -> bool {
 
 fn missing_consent_error(request: &LaunchRequest, name: &str, class: Consequence) -> EngineError {
     let command = request.command.manifest();
-    let is_taken = command.arguments.iter().any(|argument| argument.name == "confirm");
-    let flag = if is_taken { "--quorate-confirm" } else { "--confirm" };
+    let [dry_run, flag] = ["dry-run", "confirm"].map(|shared| {
+        let is_taken = command.arguments.iter().any(|argument| argument.is_spelled(shared));
+        format!("--{}{shared}", if is_taken { "quorate-" } else { "" })
+    });
     // The class follows the declared impact. With some arguments, the command stops no node.
     let danger = match class == Consequence::StopsNodes {
         true => "this command can stop nodes".into(),
         false => format!("this job {}", class.text()),
     };
     consent_needed_error(name, &danger)
-        .hint(format!("read its plan with --dry-run; to consent, add {flag} {name}"))
+        .hint(format!("read its plan with {dry_run}; to consent, add {flag} {name}"))
         .hint(format!("to end the protection, run `quorate cluster set {name} --unset protect`"))
 }
 

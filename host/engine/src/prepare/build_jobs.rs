@@ -252,6 +252,13 @@ async fn prepare_job(
         && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
     warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
+    if quorate_wasm::is_own_dry_run(manifest, &request.arguments) {
+        warnings.push(format!(
+            "this --dry-run is a flag of `{}`, not of quorate: the command runs as a job and \
+             decides what it skips, but quorate does not stop Cassandra for it",
+            manifest.name
+        ));
+    }
     warnings.extend(ring_changes::mixed_releases_warning(&found.topology, &policy));
     // The start of a node that is down costs no replica.
     if policy.observes() && !request.roles.has(quorate_contract::CommandRole::EndsMaintenance) {

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     blocks::{BlockState, RunBlocks, setting_calls},
     guest_state::GuestState,
+    own_dry_run,
 };
 use quorate_lifecycle::setting_edits::SettingEdit;
 use quorate_ports::CallError;
@@ -104,13 +105,18 @@ fn guest_error(Failure { code, message, extra }: Failure) -> types::Error {
 
 impl GuestState {
     async fn control_service(&mut self, name: &'static str, step: ServiceStep) -> ImportResult<()> {
-        self.run_block(
-            name,
-            &[],
-            |blocks| blocks.check_step(step),
-            |node, state| state.control_service(node, step),
-        )
-        .await
+        let is_denied = self.spares_node() && step != ServiceStep::CheckMayStart;
+        let check = |blocks: &RunBlocks| match is_denied {
+            true => Err(own_dry_run::denial("stop or start Cassandra")),
+            false => blocks.check_step(step),
+        };
+        let result = self
+            .run_block(name, &[], check, |node, state| state.control_service(node, step))
+            .await?;
+        // A node that an earlier release has stopped for a dry run must be started again.
+        let was_refused = result.as_ref().is_err_and(|error| error.code == "denied");
+        self.is_own_dry_run &= was_refused || !matches!(step, ServiceStep::Stop { .. });
+        Ok(result)
     }
 
     fn run_blocks(&mut self) -> &mut RunBlocks {

@@ -163,9 +163,12 @@ impl GuestState {
     ) -> ImportResult<types::Finished> {
         let calls = self.begin_journalled_call(call)?;
         self.count_request(size)?;
-        let rules = self.rules();
+        let (rules, spares_node) = (self.rules(), self.spares_node());
         let permitted = || {
             let work = work()?;
+            if spares_node {
+                crate::own_dry_run::check_action(&work)?;
+            }
             rules.map_or(Ok(()), |rules| rules.check(&work)).map(|()| work)
         };
         let work = match accept_or_refuse(&*calls, call, permitted).await {

@@ -1,9 +1,9 @@
 //! Implements `machines`: each call is counted and forwarded. The job decides what is allowed.
 use super::{
     bindings::quorate::plugin::machines,
-    host_imports::{ImportResult, job_call},
+    host_imports::{ImportResult, accept_or_refuse, job_call},
 };
-use crate::guest_state::GuestState;
+use crate::{guest_state::GuestState, own_dry_run};
 use quorate_ports::{JobCall, MachineCall};
 
 impl machines::Host for GuestState {
@@ -32,6 +32,13 @@ impl GuestState {
     ) -> ImportResult<String> {
         let calls = self.begin_journalled_call(name)?;
         self.count_request(call.parts().1.map_or(0, str::len))?;
+        let checked = match self.spares_node() && !matches!(call, MachineCall::Find(_)) {
+            true => Err(own_dry_run::denial("create, stop or delete a machine")),
+            false => Ok(()),
+        };
+        if let Err(refused) = accept_or_refuse(&*calls, name, || checked).await {
+            return Ok(Err(refused));
+        }
         Ok(job_call(&*calls, JobCall::Machine(call)).await)
     }
 }

@@ -46,6 +46,18 @@ async fn service_needs_a_node_that_counts_as_out() {
 }
 
 #[tokio::test]
+async fn own_dry_run_neither_stops_nor_starts() {
+    let (calls, mut dry_run) = (installed_node(), steps(&["stop", "start", "stop"]));
+    dry_run.context.arguments.insert("dry-run".into(), true.into());
+    assert_eq!(results(dry_run.clone(), &calls).await, "denied denied denied");
+    assert_eq!(calls.calls(), [""; 0]);
+
+    let replay = installed_node();
+    replay.is_replay.store(true, Ordering::SeqCst);
+    assert_eq!(results(dry_run, &replay).await, "stopped started stopped");
+}
+
+#[tokio::test]
 async fn stop_without_a_start_is_reported() {
     for (taken, warns) in [(["start", "stop"], true), (["stop", "start"], false)] {
         let calls = installed_node();

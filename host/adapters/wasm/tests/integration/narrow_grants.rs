@@ -174,6 +174,36 @@ async fn only_writable_directories_change() {
 }
 
 #[tokio::test]
+async fn writable_directories_allow_no_setuid_or_setgid_bit() {
+    let cases = [
+        ("ok", "chmod|/nowhere/rw/a|0755"),
+        ("ok", "chmod|/nowhere/rw/a|1777"),
+        ("denied", "chmod|/nowhere/rw/a|4755"),
+        ("denied", "chmod|/nowhere/rw/a|2755"),
+        ("denied", "chmod|/nowhere/rw/a|6777"),
+    ];
+    assert_codes(&[], &cases).await;
+}
+
+/// The rule is the same for a bundled command, which has no other limits.
+#[tokio::test]
+async fn own_dry_run_neither_drains_nor_reboots() {
+    let engine = engine(GuestLimits::default());
+    let command = {
+        let _lock = lock("widens");
+        engine.load_with_permissions("widens", hostile("widens"), Permissions::Bundled).await
+    };
+    let command = command.unwrap();
+    let call = ["nodetool|status", "nodetool|disablebinary", "nodetool|drain", "reboot"];
+    for (value, is_replay, passed) in [("yes", false, 1), ("no", false, 4), ("yes", true, 4)] {
+        let calls = FakeCalls::new();
+        calls.is_replay.store(is_replay, Ordering::SeqCst);
+        run(&command, input("UN", json!({"call": call, "dry-run": value})), &calls).await;
+        assert_eq!(calls.calls().len(), passed, "{:?}", calls.lines());
+    }
+}
+
+#[tokio::test]
 async fn secret_needs_its_grant_and_a_listed_variable() {
     let (variable, stdin) = ("env|KEY|{quorate:secret:key}", "stdin|{quorate:secret:key}");
     assert_codes(&[], &[("denied", variable), ("denied", stdin), ("denied", "echo")]).await;
