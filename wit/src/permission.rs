@@ -29,6 +29,10 @@ pub enum Permission {
     SkipConfirmation,
     /// Name the flags by which the operator allows an exception from the topology check.
     ExceptionFlags,
+    /// Mark nodes as in maintenance.
+    BeginMaintenance,
+    /// Work on nodes that are in maintenance, and remove their marks.
+    EndMaintenance,
 }
 
 impl Permission {
@@ -44,6 +48,8 @@ impl Permission {
         Self::OperatorArguments,
         Self::SkipConfirmation,
         Self::ExceptionFlags,
+        Self::BeginMaintenance,
+        Self::EndMaintenance,
     ];
 
     /// Returns its name in manifests, grants and policies.
@@ -59,6 +65,8 @@ impl Permission {
             Self::OperatorArguments => "operator-arguments",
             Self::SkipConfirmation => "skip-confirmation",
             Self::ExceptionFlags => "exception-flags",
+            Self::BeginMaintenance => "begin-maintenance",
+            Self::EndMaintenance => "end-maintenance",
         }
     }
 
@@ -97,6 +105,10 @@ impl Permission {
             Self::ExceptionFlags => {
                 "take its own flags as your consent to an unsafe change of the ring"
             }
+            Self::BeginMaintenance => {
+                "mark nodes as in maintenance, which silences their alarms and self-healing"
+            }
+            Self::EndMaintenance => "start nodes that are in maintenance, and remove their marks",
         }
     }
 }

@@ -10,9 +10,10 @@ pub enum CommandRole {
     /// It reboots its nodes' machines, so the host refuses the machine that it runs on.
     RebootsMachine,
     /// It leaves its nodes down. The host marks each as in maintenance before its run, and verifies
-    /// that the other nodes see it down.
+    /// that the other nodes see it down. Needs the grant `begin-maintenance`.
     BeginsMaintenance,
     /// It may start a node that is in maintenance. The host removes the mark after a run succeeds.
+    /// Needs the grant `end-maintenance`.
     EndsMaintenance,
     /// It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
     /// grant `report-backups`.
@@ -103,7 +104,7 @@ pub enum ArgumentRole {
     /// The reason in a maintenance mark, and never a program or a path. On a server, any text then
     /// needs no `--allow-shell`. Needs the grant `operator-arguments`.
     MaintenanceReason,
-    /// The duration after which a maintenance is overdue.
+    /// The duration after which a maintenance is overdue. Needs the grant `begin-maintenance`.
     MaintenanceTime,
     /// The secret key of the store. With the cluster's saved `store`, it gets the saved
     /// `encrypt-key-from`. Needs the permission `remote-secrets`.

@@ -4,7 +4,7 @@ use crate::args::{
     JobArgs, LeaseArgs, LimitArgs, NodeFilterArgs, NodetoolArgs, NotifyArgs, OrderArgs,
     ProviderArgs, SshArgs, VariablesArgs,
 };
-use crate::flag_names::is_reserved;
+use crate::flag_names::{has_long, is_reserved};
 use clap::{Arg, ArgAction, ArgGroup, Args, Command};
 use quorate_contract::{Argument, ArgumentKind, ArgumentRole, ClusterChange, Manifest};
 use quorate_schedule::Policy;
@@ -12,6 +12,7 @@ use quorate_spec::{
     CommandRoles, legacy_names, narrows_tables, parse_long_duration, released_spelling,
     takes_tables,
 };
+use std::collections::BTreeSet;
 
 /// The heading of a command's own arguments.
 pub(crate) const OWN_HEADING: &str = "Command";
@@ -215,6 +216,17 @@ fn rename_conflicting_flag(mut command: Command, name: &str, own_id: &str) -> Co
         "version" => command.disable_version_flag(true),
         _ => command,
     }
+}
+
+/// Returns the flags of quorate that give way to the command's arguments, with their dashes.
+pub(crate) fn taken_flags(manifest: &Manifest) -> BTreeSet<String> {
+    let shared = subcommand(&Manifest { arguments: Vec::new(), ..manifest.clone() });
+    let taken = |name: &str, arg: &Arg| match arg.get_short() {
+        Some(short) if name == short.to_string() => Some(format!("-{name}")),
+        _ => has_long(arg, name).then(|| format!("--{name}")),
+    };
+    let names = manifest.arguments.iter().flat_map(|own| [own.name.as_str(), own.shown_name()]);
+    names.filter_map(|name| shared.get_arguments().find_map(|arg| taken(name, arg))).collect()
 }
 
 /// Returns the aliases of a flag.

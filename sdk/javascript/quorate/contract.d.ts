@@ -191,7 +191,7 @@ export type ArgumentRole =
    * then needs no `--allow-shell`. Needs the grant `operator-arguments`.
    */
   | 'maintenance-reason'
-  /** The duration after which a maintenance is overdue. */
+  /** The duration after which a maintenance is overdue. Needs the grant `begin-maintenance`. */
   | 'maintenance-time'
   /**
    * The secret key of the store. With the cluster's saved `store`, it gets the saved
@@ -384,12 +384,12 @@ export type CommandRole =
   | 'reboots-machine'
   /**
    * It leaves its nodes down. The host marks each as in maintenance before its run, and
-   * verifies that the other nodes see it down.
+   * verifies that the other nodes see it down. Needs the grant `begin-maintenance`.
    */
   | 'begins-maintenance'
   /**
    * It may start a node that is in maintenance. The host removes the mark after a run
-   * succeeds.
+   * succeeds. Needs the grant `end-maintenance`.
    */
   | 'ends-maintenance'
   /**
@@ -978,7 +978,11 @@ export type Permission =
   /** Count as a command that only reads. */
   | 'skip-confirmation'
   /** Name the flags by which the operator allows an exception from the topology check. */
-  | 'exception-flags';
+  | 'exception-flags'
+  /** Mark nodes as in maintenance. */
+  | 'begin-maintenance'
+  /** Work on nodes that are in maintenance, and remove their marks. */
+  | 'end-maintenance';
 
 /** The context that `plan` receives. */
 export type PlanContext = {

@@ -127,7 +127,7 @@ ArgumentRole = Literal[
     # The reason in a maintenance mark, and never a program or a path. On a server, any text
     # then needs no `--allow-shell`. Needs the grant `operator-arguments`.
     "maintenance-reason",
-    # The duration after which a maintenance is overdue.
+    # The duration after which a maintenance is overdue. Needs the grant `begin-maintenance`.
     "maintenance-time",
     # The secret key of the store. With the cluster's saved `store`, it gets the saved
     # `encrypt-key-from`. Needs the permission `remote-secrets`.
@@ -551,10 +551,10 @@ CommandRole = Literal[
     # It reboots its nodes' machines, so the host refuses the machine that it runs on.
     "reboots-machine",
     # It leaves its nodes down. The host marks each as in maintenance before its run, and
-    # verifies that the other nodes see it down.
+    # verifies that the other nodes see it down. Needs the grant `begin-maintenance`.
     "begins-maintenance",
     # It may start a node that is in maintenance. The host removes the mark after a run
-    # succeeds.
+    # succeeds. Needs the grant `end-maintenance`.
     "ends-maintenance",
     # It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
     # grant `report-backups`.
@@ -919,6 +919,10 @@ Permission = Literal[
     "skip-confirmation",
     # Name the flags by which the operator allows an exception from the topology check.
     "exception-flags",
+    # Mark nodes as in maintenance.
+    "begin-maintenance",
+    # Work on nodes that are in maintenance, and remove their marks.
+    "end-maintenance",
 ]
 
 # A command's description of itself, returned by `describe`.

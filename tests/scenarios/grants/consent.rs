@@ -126,11 +126,45 @@ async fn template_restarts_with_the_saved_service() {
     let steps = steps.map(|step| ["--step", step]).concat();
     let tested = plugin(&env, &[&["test", &file, "--"][..], &steps].concat()).await.code(0);
     tested.assert_stdout(r#"stopped true denied [Text("64")] started"#);
-    plugin(&env, &["add", &file, "--grant", "service,settings,settings-change"]).await.code(0);
+    let added = plugin(&env, &["add", &file, "--grant", "service,settings,settings-change"]).await;
+    added.code(0).assert_stdout("decides what they do: --dry-run");
+    let dry_run = env.run_job_on_seed("blocks", &["--dry-run", "--step", "stop"]).await.code(0);
+    assert!(format!("{dry_run:?}").contains("--dry-run is a flag of `blocks`"), "{dry_run:?}");
+    assert!(env.sim.serves_clients(0));
     env.run_job_on_seed("blocks", &steps).await.code(0);
     assert!(env.yamls()[0].contains("concurrent_reads: 64 # 16 for each drive"));
     let why = run(&env, "plugin why last").await.code(0);
     why.assert_stdout("settings-change edit concurrent_reads=64: read /");
     assert!(!env.sim.disk(0).yaml().with_extension("yaml.quorate-was").exists());
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn maintenance_marks_need_a_grant() {
+    let env = TestEnv::installed(SimRelease::V5_0_4).await;
+    save_as_prod(&env, &[]).await;
+    let file = component(&env, "node-start");
+    let add = format!("plugin add {} --as wake --grant nodetool,files,shell,script", text(&file));
+    let refusal = run(&env, &add).await.code(3).assert_stdout("their marks (end-maintenance)");
+    refusal.assert_stderr("did not grant: end-maintenance");
+    run(&env, &format!("{add},end-maintenance")).await.code(0);
+    env.expect_cli("node stop @1 -c prod", 0, "in maintenance").await;
+    env.expect_cli("plugin why last", 0, "begin-maintenance set the mark  on @1: ok").await;
+
+    // An earlier release installed the plugin without that grant.
+    let lock = env.home.path().join(".quorate/plugins.lock");
+    fs::write(&lock, fs::read_to_string(&lock).unwrap().replace("\"end-maintenance\", ", ""))
+        .unwrap();
+    let wake = env.with_addresses("wake -c prod --node @1");
+    let refusal = run(&env, &wake).await.code(3).err;
+    assert!(!env.sim.is_live(1));
+    let hint = refusal.split('`').find_map(|part| part.strip_prefix("quorate ")).expect(&refusal);
+    let policy = lock.with_file_name("policy.toml");
+    fs::write(&policy, "capabilities = ['nodetool', 'files', 'shell', 'script']").unwrap();
+    run(&env, hint).await.code(3).assert_stderr("end-maintenance, which is not allowed");
+    fs::remove_file(policy).unwrap();
+    run(&env, hint).await.code(0);
+    run(&env, &wake).await.code(0);
+    env.expect_cli("plugin why last", 0, "end-maintenance remove the mark  on @1: ok").await;
+    env.shutdown().await;
 }

@@ -21,7 +21,7 @@ async fn plugin_stays_within_its_declarations() {
     let add = format!("{add},{WIDE_GRANTS}");
     assert_operator_sets_only_listed_flags(&server, &add).await;
 
-    env.expect_cli(&add, 0, "can run without the quorum check: look").await;
+    env.expect_cli(&add, 0, "these stages without the quorum check: look").await;
     let provider = TestProvider::owning_members(env).await;
     let flags = format!("{} --label env=production", provider.flags());
     let mut words = env.job_args("cluster", &Vec::from_iter(flags.split(' ')));

@@ -27,7 +27,7 @@ pub(crate) enum PluginVerb {
         /// Name of the plugin
         name: String,
         /// Any of change-ring, override-ring-checks, default-login, nodetool-files, report-repairs,
-        /// report-backups
+        /// report-backups, begin-maintenance, end-maintenance
         #[arg(required = true, value_delimiter = ',')]
         permission: Vec<String>,
     },

@@ -3,15 +3,17 @@ use crate::{
     ActionClose, ActionId, ActionKind, ActionRequest, CallAnswer, CallError, CallRequest,
     DirectoryLimits, Exit, JobCall, JournalEntry, Record, RecordError,
 };
-use quorate_contract::{BackupChange, BackupReport, RepairedRanges};
+use quorate_contract::{BackupChange, BackupReport, CommandRole, Permission, RepairedRanges};
 use quorate_ring::NodeId;
+use quorate_schedule::{Outcome, Transition};
+use quorate_spec::CommandRoles;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of [`UsedCall`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UsageKind {
-    /// A call for a node or a provider.
+    /// A call for a node or a provider, or the change of a maintenance mark.
     #[default]
     Action,
     /// A repair or a backup for the cluster's history.
@@ -64,6 +66,9 @@ pub struct CallResult {
     /// The number of calls that ended so.
     pub times: usize,
 }
+
+/// The code of a run whose mark could not be written.
+const MARK_FAILURE_CODE: &str = "maintenance";
 
 /// Errors often name their node, so further messages of a call are only counted.
 const MAX_MESSAGES: usize = 20;
@@ -124,6 +129,9 @@ struct UsageFold<'a> {
     open_actions: BTreeMap<&'a ActionId, usize>,
     /// The CQL or JMX change that each run has sent, until its answer.
     open_changes: BTreeMap<NodeId, usize>,
+    roles: CommandRoles,
+    /// The mark that each run sets, until the run ends.
+    open_marks: BTreeMap<NodeId, usize>,
 }
 
 impl<'a> UsageFold<'a> {
@@ -133,6 +141,9 @@ impl<'a> UsageFold<'a> {
         } else if let Record::Created(job) = record {
             let keys = job.hosts.iter().map(|host| host.key.0.as_str());
             self.nodes_by_key = keys.zip((0..).map(NodeId)).collect();
+            self.roles = job.command.roles();
+        } else if let Record::Step(step) = record {
+            self.count_mark(step);
         } else if let Record::Intended { action, node, summary, details, .. } = record {
             let request = details.as_ref().map(|details| details.request.resolve(&self.blobs));
             let call = match request.transpose()? {
@@ -157,6 +168,39 @@ impl<'a> UsageFold<'a> {
             self.report(*node, "report-backups", describe_backup(report));
         }
         Ok(())
+    }
+
+    /// Counts the mark that the host sets or removes for the command's role. The journal has only
+    /// the run that it belongs to.
+    fn count_mark(&mut self, step: &Transition) {
+        let mark = |permission: Permission, text: &str| {
+            used(permission.name(), text.split(' ').map(String::from).collect())
+        };
+        let begins = self.roles.has(CommandRole::BeginsMaintenance);
+        if let Transition::Started { node, .. } = step
+            && begins
+            && !self.open_marks.contains_key(node)
+        {
+            let index = self.count(mark(Permission::BeginMaintenance, "set the mark"), *node);
+            self.open_marks.insert(*node, index);
+        }
+        let Transition::Ended { node, outcome } = step else { return };
+        let failure = match outcome {
+            Outcome::Failed { code, message, .. } if code == MARK_FAILURE_CODE => {
+                Some((CallStatus::Failed, message.clone()))
+            }
+            _ => None,
+        };
+        let removes = !begins
+            && self.roles.has(CommandRole::EndsMaintenance)
+            && (failure.is_some() || matches!(outcome, Outcome::Done(_)));
+        let index = match removes {
+            true => Some(self.count(mark(Permission::EndMaintenance, "remove the mark"), *node)),
+            false => self.open_marks.remove(node),
+        };
+        if let Some(index) = index {
+            self.all[index].add_result(failure.unwrap_or(SUCCESS));
+        }
     }
 
     /// Counts one call, and returns its index.

@@ -5,7 +5,7 @@
 use crate::bean_pattern::BeanPattern;
 use core::fmt;
 use quorate_contract::{DEFAULT_BEANS, JmxOperation, Manifest, Permission};
-use quorate_spec::CommandRoles;
+use quorate_spec::PluginEffects;
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -114,7 +114,7 @@ impl Scope {
             |lists: &[&Vec<String>]| BTreeSet::from_iter(lists.iter().copied().flatten().cloned());
         let if_any = |lists: &[&Vec<String>]| Some(all(lists)).filter(|list| !list.is_empty());
         let flags = |permission| {
-            Some(CommandRoles::of(manifest).scope(permission)).filter(|list| !list.is_empty())
+            Some(PluginEffects::of(manifest).scope(permission)).filter(|list| !list.is_empty())
         };
         match self {
             Self::NodetoolCommands => if_any(&[&manifest.nodetool_commands]),

@@ -74,6 +74,7 @@ pub use order_and_limits::{
 };
 pub use prometheus_query::PrometheusQuery;
 pub use provider::{BUNDLED_PROVIDERS, PROVIDER_SETTING, ProviderSettings, add_provider_setting};
+pub use roles::effects::{PluginEffect, PluginEffects};
 pub use roles::{CommandRoles, legacy_names, remove_ungranted_roles, rename_flags};
 pub use secret_reference::SecretReference;
 pub use store_urls::store_urls;

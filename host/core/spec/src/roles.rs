@@ -1,22 +1,16 @@
 //! The roles of a command and of its arguments, resolved from its manifest. Every decision of the
 //! host about a kind of command or flag reads them.
+pub(crate) mod effects;
 pub mod legacy_names;
 
 use crate::flag_spellings::FlagSpellings;
+use effects::{argument_grant, command_grant, exception_roles};
 use quorate_contract::{Argument, ArgumentRole, ClusterChange, CommandRole, Manifest, Permission};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The roles by which the operator allows an exception from the topology check, with their effects.
-const EXCEPTIONS: [(ArgumentRole, &str); 5] = [
-    (ArgumentRole::AcceptLoss, "accepts data loss"),
-    (ArgumentRole::AcceptFewerReplicas, "accepts fewer replicas"),
-    (ArgumentRole::AcceptDataLoss, "removes a node without streaming"),
-    (ArgumentRole::AlsoDead, "ignores dead nodes"),
-    (ArgumentRole::AllowRackChange, "changes the number of racks"),
-];
-
-/// The other roles whose usual flags stand in messages of the host or of `plugins/lib`.
+/// The roles, besides the exceptions, whose usual flags stand in messages of the host or of
+/// `plugins/lib`.
 const NAMED_IN_MESSAGES: [ArgumentRole; 8] = {
     use ArgumentRole::*;
     [ConfDir, DeletesMachines, Keyspaces, NewHost, NewMachines, Service, Settings, Store]
@@ -139,7 +133,7 @@ impl CommandRoles {
 
     /// Returns this command's name for the argument that the host and the libraries call `usual`.
     pub fn own_name(&self, usual: &str) -> Option<&str> {
-        let mut roles = EXCEPTIONS.iter().map(|(role, _)| *role).chain(NAMED_IN_MESSAGES);
+        let mut roles = exception_roles().chain(NAMED_IN_MESSAGES);
         let role = roles.find(|role| legacy_names::usual_name(*role) == usual)?;
         self.arguments(role).find(|name| *name == usual).or_else(|| self.argument(role))
     }
@@ -167,46 +161,8 @@ impl CommandRoles {
     /// Returns `true` if giving this argument overrides a safety check.
     pub fn overrides_check(&self, argument: &Argument) -> bool {
         argument.needs_approval
-            || EXCEPTIONS.iter().any(|(role, _)| self.argument_has(&argument.name, *role))
+            || exception_roles().any(|role| self.argument_has(&argument.name, role))
             || !self.is_declared && legacy_names::OVERRIDES.contains(&argument.name.as_str())
-    }
-
-    /// Returns the grants that the declarations need.
-    pub fn permissions(&self) -> BTreeSet<Permission> {
-        let listed = [
-            Permission::OperatorArguments,
-            Permission::SkipConfirmation,
-            Permission::ExceptionFlags,
-        ];
-        let needed = listed.into_iter().filter(|permission| !self.scope(*permission).is_empty());
-        let is_backup = self.is_declared && self.has(CommandRole::Backup)
-            || self.has_with(CommandRole::Drill, |_, _| true);
-        needed.chain(is_backup.then_some(Permission::ReportBackups)).collect()
-    }
-
-    /// Lists the declarations that rest on a grant, as the consent screen shows them.
-    pub fn scope(&self, permission: Permission) -> BTreeSet<String> {
-        use ArgumentRole::{Identifier, NewMachines, OnlyReads, ReplicationFactor};
-        let flags =
-            |role| self.arguments(role).map(|name| format!("--{}", self.spellings.own_flag(name)));
-        if !self.is_declared {
-            BTreeSet::new()
-        } else if permission == Permission::OperatorArguments {
-            let roles =
-                [Identifier, ReplicationFactor, NewMachines, ArgumentRole::MaintenanceReason];
-            roles.into_iter().flat_map(flags).collect()
-        } else if permission == Permission::SkipConfirmation {
-            let always = self.has(CommandRole::OnlyReads).then(|| "any arguments".to_owned());
-            let values = self.values_with(CommandRole::OnlyReads);
-            let values = values.map(|(name, value)| format!("{name} {value}"));
-            flags(OnlyReads).chain(values).chain(always).collect()
-        } else if permission == Permission::ExceptionFlags {
-            let explained =
-                |(role, effect)| flags(role).map(move |flag| format!("{flag} ({effect})"));
-            EXCEPTIONS.into_iter().flat_map(explained).collect()
-        } else {
-            BTreeSet::new()
-        }
     }
 }
 
@@ -236,29 +192,22 @@ pub fn rename_flags<'a>(message: &str, new_name: impl Fn(&str) -> Option<&'a str
 /// Removes the roles that need a grant from the manifest of a script, which cannot have one. A role
 /// that a name implies stays, since a script without roles has it too. Returns `true` if any went.
 pub fn remove_ungranted_roles(manifest: &mut Manifest) -> bool {
-    use ArgumentRole::{Identifier, NarrowsScope, NewMachines, OnlyReads, ReplicationFactor};
     let before = CommandRoles::of(manifest);
     let by_name = legacy_names::command_role(&manifest.name);
     if let Some(roles) = &mut manifest.roles {
-        let without_grant = [
-            CommandRole::RebootsMachine,
-            CommandRole::Irreversible,
-            CommandRole::Repair,
-            CommandRole::HealthCheck,
-        ];
-        roles.retain(|role| without_grant.contains(role) || Some(*role) == by_name);
+        roles.retain(|role| command_grant(*role).is_none() || Some(*role) == by_name);
     }
     for argument in &mut manifest.arguments {
         argument.reading_values.clear();
         argument.drill_values.clear();
         for role in std::mem::take(&mut argument.roles) {
-            let is_exception = EXCEPTIONS.iter().any(|(exception, _)| *exception == role);
-            match role {
-                _ if legacy_names::has_role(&argument.name, role) => argument.roles.push(role),
-                _ if is_exception => argument.needs_approval = true,
-                Identifier | NewMachines | ReplicationFactor | ArgumentRole::MaintenanceReason => {}
-                OnlyReads => argument.roles.push(NarrowsScope),
-                _ => argument.roles.push(role),
+            match argument_grant(role).filter(|_| !legacy_names::has_role(&argument.name, role)) {
+                None => argument.roles.push(role),
+                Some(Permission::ExceptionFlags) => argument.needs_approval = true,
+                Some(Permission::SkipConfirmation) => {
+                    argument.roles.push(ArgumentRole::NarrowsScope)
+                }
+                Some(_) => {}
             }
         }
     }

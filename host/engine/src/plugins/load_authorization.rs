@@ -162,8 +162,9 @@ pub(super) fn check_grant_and_policies(
         let grant =
             GrantedPermissions { capabilities, programs, variables, program_arguments, scopes };
         grant.check_covers(request).map_err(|denied| {
-            if let Some(missing) = named_permissions(&(request.capabilities - capabilities)).first()
-            {
+            let missing = named_permissions(&(request.capabilities - capabilities));
+            if !missing.is_empty() {
+                let missing = Vec::from_iter(missing.iter().map(|lacked| lacked.name())).join(",");
                 let hint = format!("run `quorate plugin grant {} {missing}`", request.name);
                 return denied_error(&denied).hint(hint);
             }

@@ -240,7 +240,7 @@ const ArgumentRoleDeletesMachines = "deletes-machines"
 // then needs no `--allow-shell`. Needs the grant `operator-arguments`.
 const ArgumentRoleMaintenanceReason = "maintenance-reason"
 
-// The duration after which a maintenance is overdue.
+// The duration after which a maintenance is overdue. Needs the grant `begin-maintenance`.
 const ArgumentRoleMaintenanceTime = "maintenance-time"
 
 // The secret key of the store. With the cluster's saved `store`, it gets the saved
@@ -415,11 +415,11 @@ type CommandRole string
 const CommandRoleRebootsMachine = "reboots-machine"
 
 // It leaves its nodes down. The host marks each as in maintenance before its run, and
-// verifies that the other nodes see it down.
+// verifies that the other nodes see it down. Needs the grant `begin-maintenance`.
 const CommandRoleBeginsMaintenance = "begins-maintenance"
 
 // It may start a node that is in maintenance. The host removes the mark after a run
-// succeeds.
+// succeeds. Needs the grant `end-maintenance`.
 const CommandRoleEndsMaintenance = "ends-maintenance"
 
 // It backs up its targets, so its schedules set the deadline of the backup alarm. Needs the
@@ -1015,6 +1015,12 @@ const PermissionSkipConfirmation = "skip-confirmation"
 
 // Name the flags by which the operator allows an exception from the topology check.
 const PermissionExceptionFlags = "exception-flags"
+
+// Mark nodes as in maintenance.
+const PermissionBeginMaintenance = "begin-maintenance"
+
+// Work on nodes that are in maintenance, and remove their marks.
+const PermissionEndMaintenance = "end-maintenance"
 
 // The context that `plan` receives.
 type PlanContext struct {

@@ -1,7 +1,7 @@
 //! The manifest of a plugin of either kind.
 use quorate_contract::{Manifest, latest::StrategyManifest};
 use quorate_ports::{ComponentKind, Scopes};
-use quorate_spec::CommandRoles;
+use quorate_spec::PluginEffects;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -75,8 +75,7 @@ impl PluginManifest {
     pub fn permission_names(&self) -> BTreeSet<String> {
         match self {
             Self::Command(manifest) => {
-                let implied = CommandRoles::of(manifest).permissions();
-                manifest.permissions.iter().chain(&implied).map(ToString::to_string).collect()
+                PluginEffects::of(manifest).permissions().iter().map(ToString::to_string).collect()
             }
             Self::Strategy(_) => BTreeSet::new(),
         }

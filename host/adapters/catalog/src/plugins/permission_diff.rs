@@ -1,8 +1,7 @@
 //! Compares a plugin's update with the installed version, to find what the operator must approve
 //! again.
 use crate::plugins::{LockEntry, PluginManifest, Signature};
-use quorate_contract::ClusterChange;
-use quorate_spec::CommandRoles;
+use quorate_spec::{CommandRoles, PluginEffect, PluginEffects};
 use std::collections::BTreeSet;
 
 /// The capability by which programs run.
@@ -28,6 +27,8 @@ pub struct PluginRevision<'a> {
     pub entry: &'a LockEntry,
     /// Its manifest, if that is known.
     pub manifest: Option<&'a PluginManifest>,
+    /// The flags of quorate whose names its arguments have.
+    pub taken_flags: &'a BTreeSet<String>,
     /// Its signature, whoever made it.
     pub signature: Option<&'a Signature>,
 }
@@ -91,15 +92,20 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
                 .into(),
         );
     }
+    let (old_flags, new_flags) = (old.taken_flags, new.taken_flags);
     if let (Some(PluginManifest::Command(old)), Some(PluginManifest::Command(new))) =
         (old.manifest, new.manifest)
     {
-        let more = new.lighter_stages.iter().filter(|name| !old.lighter_stages.contains(name));
-        changes.extend(
-            more.map(|name| format!("its stage {name} can now run without the quorum check")),
-        );
-        let more = new.dry_run_stages.iter().filter(|name| !old.dry_run_stages.contains(name));
-        changes.extend(more.map(|name| format!("its stage {name} now runs in a dry run")));
+        let before = PluginEffects::of(old).with_taken_flags(old_flags);
+        let now = PluginEffects::of(new).with_taken_flags(new_flags);
+        for (effect, items) in now.beyond(&before).iter() {
+            if effect.permission().is_none() && !effect.is_safeguard() {
+                changes.push(format!("it {} (new)", effect_text(effect, items)));
+            }
+        }
+        for (effect, items) in before.beyond(&now).iter().filter(|(lost, _)| lost.is_safeguard()) {
+            changes.push(format!("it no longer {}", effect_text(effect, items)));
+        }
         let (old_roles, new_roles) = (CommandRoles::of(old), CommandRoles::of(new));
         for before in old.arguments.iter().filter(|argument| old_roles.overrides_check(argument)) {
             let now = new.arguments.iter().find(|argument| argument.name == before.name);
@@ -107,11 +113,6 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
                 changes.push(format!("its flag --{} no longer needs an approval", before.name));
             }
         }
-        let added = new.cluster_change.filter(|change| old.cluster_change != Some(*change));
-        changes.extend(added.map(|change| match change {
-            ClusterChange::Create => "it now creates a cluster".into(),
-            ClusterChange::Delete => "it now deletes a whole cluster".into(),
-        }));
     }
     match (old.manifest, new.manifest) {
         (Some(old), Some(new)) if old.name() != new.name() => {
@@ -126,6 +127,13 @@ fn changes(old: PluginRevision<'_>, new: PluginRevision<'_>) -> Vec<String> {
     }
     changes.extend(signer_changed(old, new));
     changes
+}
+
+fn effect_text(effect: PluginEffect, items: &BTreeSet<String>) -> String {
+    match Vec::from_iter(items.iter().map(String::as_str)).join(", ") {
+        list if list.is_empty() => effect.text(),
+        list => format!("{}: {list}", effect.text()),
+    }
 }
 
 /// Describes a change of the signer. Compares by name if a policy knew the old signer, and
@@ -183,7 +191,8 @@ mod tests {
     }
 
     fn revision((entry, described): &Plugin) -> PluginRevision<'_> {
-        PluginRevision { entry, manifest: Some(described), signature: None }
+        static NO_FLAGS: BTreeSet<String> = BTreeSet::new();
+        PluginRevision { entry, manifest: Some(described), taken_flags: &NO_FLAGS, signature: None }
     }
 
     #[test]
@@ -277,15 +286,74 @@ mod tests {
         assert!(changes(&new, &old).is_empty());
     }
 
+    /// Builds a plugin with further keys in its manifest, and the grant that it asks for.
+    fn declaring(mut manifest: serde_json::Value) -> Plugin {
+        for (key, text) in [("name", "a"), ("version", "1"), ("summary", "s"), ("impact", "none")] {
+            manifest[key] = text.into();
+        }
+        let described = PluginManifest::from_json(ComponentKind::Command, &manifest).unwrap();
+        let (entry, _) = plugin(["", "", "none", "", "a"]);
+        let (capabilities, scopes) = (described.permission_names(), described.scopes());
+        (LockEntry { capabilities, scopes, ..entry }, described)
+    }
+
     #[test]
-    fn new_cluster_change_needs_approval() {
-        let old = plugin(["shell", "rm", "none", "", "clear"]);
-        let mut new = old.clone();
-        let PluginManifest::Command(manifest) = &mut new.1 else { panic!("not a command") };
-        manifest.cluster_change = Some(ClusterChange::Delete);
-        let changes = |old, new| diff_permissions(revision(old), revision(new)).changes;
-        assert_eq!(changes(&old, &new), ["it now deletes a whole cluster"]);
-        assert!(changes(&new, &new).is_empty() && changes(&new, &old).is_empty());
+    fn new_maintenance_role_needs_its_grant() {
+        let (begins, ends) = ("begins-maintenance", "ends-maintenance");
+        for (old, new, grant) in
+            [(ends, begins, "begin-maintenance"), (begins, ends, "end-maintenance")]
+        {
+            let [old, new] = [old, new].map(|role| declaring(json!({"roles": [role]})));
+            let diff = diff_permissions(revision(&old), revision(&new));
+            assert_eq!(
+                (Vec::from_iter(diff.capabilities), diff.changes),
+                (vec![grant.into()], vec![])
+            );
+        }
+    }
+
+    #[test]
+    fn new_effect_or_lost_safeguard_needs_approval() {
+        let with = |key: &str, value: serde_json::Value| {
+            let mut argument = json!({"name": "table", "kind": "text", "help": "h"});
+            argument[key] = value;
+            json!({"roles": [], "arguments": [argument]})
+        };
+        let mark_time = |default| {
+            let mut manifest = with("roles", json!(["maintenance-time"]));
+            manifest["arguments"][0]["default"] = json!(default);
+            manifest
+        };
+        let plain = || with("help", json!("h"));
+        for (old, new, expected) in [
+            (json!({}), json!({"cluster-change": "delete"}), "deletes a whole cluster"),
+            (json!({}), json!({"dry-run-stages": ["b"]}), "to change nothing: b (new)"),
+            (json!({"lighter-stages": ["a"]}), json!({"lighter-stages": ["a", "b"]}), "check: b ("),
+            (json!({}), json!({"heal-through": "b"}), "self-healing runs it: b"),
+            (json!({}), json!({"roles": ["health-check"]}), "runs as a health check"),
+            (json!({}), json!({"roles": ["irreversible"]}), "without a cluster's saved health"),
+            (json!({"roles": ["reboots-machine"]}), json!({}), "no longer counts as a reboot"),
+            (with("irreversible-values", json!(["b"])), plain(), "cluster asks: table b"),
+            (plain(), with("hidden", json!(true)), "help does not show: --table"),
+            (plain(), with("roles", json!(["makes-copy"])), "with these flags: --table"),
+            (plain(), json!({"arguments": plain()["arguments"]}), "names of its flags: --table"),
+            (mark_time("4h"), mark_time("3650d"), "another time: 3650d"),
+        ] {
+            let (old, new) = (declaring(old), declaring(new));
+            let changes = |old, new| diff_permissions(revision(old), revision(new)).changes;
+            assert!(matches!(&changes(&old, &new)[..], [one] if one.contains(expected)), "{new:?}");
+            assert_eq!(changes(&new, &new), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn only_a_newly_taken_flag_needs_approval() {
+        let both = declaring(json!({}));
+        let taking =
+            PluginRevision { taken_flags: &["--dry-run".into()].into(), ..revision(&both) };
+        let changes = diff_permissions(revision(&both), taking).changes;
+        assert!(changes[0].ends_with("decides what they do: --dry-run (new)"), "{changes:?}");
+        assert_eq!(diff_permissions(taking, revision(&both)), PermissionDiff::default());
     }
 
     #[test]

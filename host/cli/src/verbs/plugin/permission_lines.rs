@@ -2,11 +2,16 @@
 //!
 //! Every sentence needs a row in docs/contributing/hostile-plugins.md, which names the test that
 //! enforces it.
-use super::short_text::{MAX_LINE_CHARS, list_or_count, pattern_list, truncate, whole_list};
-use quorate_contract::{ClusterChange, Impact, Manifest, Permission};
-use quorate_engine::{Capability, LockEntry, named_permissions};
+use super::short_text::{list_or_count, pattern_list, whole_list};
+use crate::manifest_flags::taken_flags;
+use quorate_contract::{Impact, Manifest, Permission};
+use quorate_engine::{Capability, LockEntry, STOPPING_COMMANDS, named_permissions};
 use quorate_ports::Scope;
+use quorate_spec::PluginEffects;
 use std::collections::BTreeSet;
+
+/// The number of items up to which an effect lists them. That is enough for all flags.
+const MAX_ITEMS: usize = 400;
 
 /// Returns all lines about a command with this local name.
 pub(super) fn permission_lines(name: &str, entry: &LockEntry, manifest: &Manifest) -> Vec<String> {
@@ -18,16 +23,13 @@ pub(super) fn permission_lines(name: &str, entry: &LockEntry, manifest: &Manifes
     let mut lines = declaration_lines(manifest);
     lines.extend(capabilities.flat_map(|capability| grant.capability_lines(capability)));
     lines.extend(grant.secret_line());
-    let key_role = quorate_contract::ArgumentRole::StoreKey;
-    if manifest.arguments.iter().any(|argument| argument.roles.contains(&key_role)) {
-        lines.push("gets the key that a cluster saves for its backups".into());
-    }
     for permission in permissions {
         lines.push(grant.line(permission.name(), permission.description()));
     }
     lines
 }
 
+/// Returns the lines of the impact, and of the effects that need no grant.
 fn declaration_lines(manifest: &Manifest) -> Vec<String> {
     let impact = match manifest.impact {
         Impact::None => "does not disturb the node, so it runs without the quorum check",
@@ -35,19 +37,13 @@ fn declaration_lines(manifest: &Manifest) -> Vec<String> {
         Impact::Down => "takes the node down",
     };
     let mut lines = vec![format!("declared impact, which quorate takes on trust: {impact}")];
-    lines.extend(manifest.cluster_change.map(|change| match change {
-        ClusterChange::Create => "creates a cluster on new hosts".into(),
-        ClusterChange::Delete => {
-            "deletes a whole cluster: it stops all nodes without the quorum check".into()
-        }
-    }));
-    if !manifest.dry_run_stages.is_empty() {
-        let stages = truncate(&manifest.dry_run_stages.join(", "), MAX_LINE_CHARS);
-        lines.push(format!("a dry run trusts these stages to change nothing: {stages}"));
-    }
-    if !manifest.lighter_stages.is_empty() {
-        let stages = truncate(&manifest.lighter_stages.join(", "), MAX_LINE_CHARS);
-        lines.push(format!("these stages can run without the quorum check: {stages}"));
+    let effects = PluginEffects::of(manifest).with_taken_flags(&taken_flags(manifest));
+    for (effect, items) in effects.iter().filter(|(effect, _)| effect.permission().is_none()) {
+        lines.push(match items.len() {
+            0 => effect.text(),
+            1..=MAX_ITEMS => format!("{}: {}", effect.text(), whole_list(items)),
+            _ => format!("{}: {}", effect.text(), list_or_count(items, "name")),
+        });
     }
     lines
 }
@@ -143,10 +139,6 @@ impl Grant<'_> {
         Some(line)
     }
 }
-
-/// The nodetool commands that take a node out of service.
-const STOPPING_COMMANDS: [&str; 5] =
-    ["decommission", "disablebinary", "disablegossip", "drain", "stopdaemon"];
 
 const CQL: [Capability; 2] = [Capability::Cql, Capability::CqlChange];
 

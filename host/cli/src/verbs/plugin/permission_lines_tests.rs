@@ -79,6 +79,30 @@ fn longest_list_is_shown_whole() {
     assert!(lines[1].ends_with(&tables.join(", ")), "{lines:?}");
 }
 
+#[test]
+fn hidden_and_taken_flags_are_listed() {
+    let flag = |name| json!({"name": name, "kind": "flag", "help": "h"});
+    let mut arguments = ["c", "canary", "node", "own", "rehearse"].map(flag);
+    arguments[2]["hidden"] = true.into();
+    arguments[4]["shown-as"] = "dry-run".into();
+    assert_eq!(
+        screen(&[], json!({"roles": [], "arguments": arguments}))[1..],
+        [
+            "has flags that its help does not show: --node",
+            "takes over these flags of quorate, and decides what they do: --canary, --dry-run, \
+             --node, -c",
+        ]
+    );
+}
+
+#[test]
+fn roles_without_a_grant_and_late_stages_are_shown() {
+    let stages = Vec::from_iter((10..60).map(|number| format!("stage-{number}")));
+    let lines = screen(&[], json!({"roles": ["health-check"], "lighter-stages": stages}));
+    assert!(lines[1].ends_with(&stages.join(", ")), "{lines:?}");
+    assert!(lines[2].starts_with("runs as a health check"), "{lines:?}");
+}
+
 /// `tests/layout` checks that the tests which the rows name exist.
 #[test]
 fn every_sentence_has_a_hostile_test() {
@@ -89,6 +113,7 @@ fn every_sentence_has_a_hostile_test() {
         "arguments": [
             {"name": "key", "kind": "text", "help": "h", "secret": true},
             {"name": "tool", "kind": "text", "help": "h", "program": true},
+            {"name": "dry-run", "kind": "flag", "help": "h"},
         ],
     });
     for scope in Scope::ALL.iter().filter(|scope| scope.is_optional()) {

@@ -19,7 +19,7 @@ use quorate_engine::{
     EngineError, InstalledPlugin, LockEntry, PermissionDiff, PluginManager, PluginManifest,
     PluginRevision, diff_permissions,
 };
-use std::{cmp::Ordering, path::Path};
+use std::{cmp::Ordering, collections::BTreeSet, path::Path};
 
 /// Updates plugins one after the other; a failure does not affect the rest. Returns the exit code.
 pub(crate) async fn update(plugins: &PluginManager, args: &UpdateArgs) -> Result<u8, EngineError> {
@@ -89,11 +89,20 @@ async fn update_one(
         check_new_arguments(new, before).map_err(|error| error.at(&offer.source))?;
     }
     let signature = plugins.signature_of(old);
-    let before =
-        PluginRevision { entry: old, manifest: was.as_ref().ok(), signature: signature.as_ref() };
+    let taken_flags = |described: Option<&PluginManifest>| match described {
+        Some(PluginManifest::Command(manifest)) => manifest_flags::taken_flags(manifest),
+        Some(PluginManifest::Strategy(_)) | None => BTreeSet::new(),
+    };
+    let before = PluginRevision {
+        entry: old,
+        manifest: was.as_ref().ok(),
+        taken_flags: &taken_flags(was.as_ref().ok()),
+        signature: signature.as_ref(),
+    };
     let now = PluginRevision {
         entry: &new,
         manifest: Some(&described),
+        taken_flags: &taken_flags(Some(&described)),
         signature: offer.signature.as_ref(),
     };
     let PermissionDiff { capabilities, reasons, mut changes } = diff_permissions(before, now);

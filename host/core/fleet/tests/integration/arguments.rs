@@ -144,7 +144,7 @@ fn undeclared_argument_needs_a_shell() {
     let needs = |index: usize, text| needs_shell(&roles, &command.arguments[index], text);
     assert_eq!([0, 1, 2].map(|index| needs(index, "num_tokens")), [false, false, true]);
     assert!(needs(0, "a;b") && needs(0, "/bin/sh"));
-    assert_eq!(roles.permissions(), [Permission::OperatorArguments].into());
+    assert_eq!(roles.effects().permissions(), [Permission::OperatorArguments].into());
 }
 
 #[test]

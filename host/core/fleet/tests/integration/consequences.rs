@@ -65,7 +65,12 @@ fn bundled_commands_declare_their_class() {
 #[test]
 fn only_the_claim_to_read_needs_a_grant() {
     let (mut backups, mut restore) = (bundled("backups"), bundled("restore"));
-    assert!(CommandRoles::of(&backups).scope(Permission::SkipConfirmation).contains("action list"));
+    assert!(
+        CommandRoles::of(&backups)
+            .effects()
+            .scope(Permission::SkipConfirmation)
+            .contains("action list")
+    );
     remove_ungranted_roles(&mut backups);
     remove_ungranted_roles(&mut restore);
     assert_eq!(class(&backups, &json!({"action": "list"})), AddsLoad);

@@ -94,10 +94,10 @@ fn arguments_from_libraries_need_no_new_grant() {
     rebuilt.arguments.push(from_json(json!({"name": "ignore-check", "kind": "text", "help": ""})));
     let roles = CommandRoles::of(&rebuilt);
     assert_eq!(roles, CommandRoles::of(&released(&rebuilt)));
-    assert!(roles.permissions().is_empty());
+    assert!(roles.effects().permissions().is_empty());
     assert_eq!(rebuilt.arguments.iter().filter(|own| roles.ignores_role_of(own)).count(), 1);
     assert!(roles.overrides_check(rebuilt.arguments.last().unwrap()));
-    let needed = |name| CommandRoles::of(bundled(name)).permissions();
+    let needed = |name| CommandRoles::of(bundled(name)).effects().permissions();
     assert!(needed("restart").is_empty() && needed("grow").contains(&Permission::ExceptionFlags));
 }
 
@@ -158,7 +158,12 @@ fn script_keeps_every_check_and_relaxes_none() {
     for command in BUNDLED.iter() {
         let (plugin, mut script) = (renamed(command), renamed(command));
         remove_ungranted_roles(&mut script);
-        assert_eq!(CommandRoles::of(&script).permissions(), [].into(), "{}", command.name);
+        assert_eq!(
+            CommandRoles::of(&script).effects().permissions(),
+            [].into(),
+            "{}",
+            command.name
+        );
         for (own, granted) in script.arguments.iter().zip(&plugin.arguments) {
             for key in ["approvals", "saved", "never-saved"] {
                 assert_eq!(decisions(&script, own)[key], decisions(&plugin, granted)[key]);
@@ -170,4 +175,47 @@ fn script_keeps_every_check_and_relaxes_none() {
     assert!(remove_ungranted_roles(&mut repair.clone()));
     repair.arguments.retain(|argument| argument.name != "rack");
     assert!(!remove_ungranted_roles(&mut repair));
+}
+
+/// The roles that need no grant of their own, with the reason. Those of arguments begin with `--`.
+const WITHOUT_GRANT: [(&str, &str); 13] = [
+    ("reboots-machine", "It only adds a refusal. The screen shows it, and its loss is a change."),
+    ("irreversible --makes-copy", "A plugin could leave out both. The screen shows their effects."),
+    ("repair", "It gives a warning and a share of a server's tasks; reports need a grant."),
+    ("health-check", "It can only hold a job, in stages without impact. The screen shows it."),
+    ("--service --conf-dir --store", "The value is the operator's, and using it needs an import."),
+    ("--store-key", "A manifest with it is invalid without the permission `remote-secrets`."),
+    ("--keyspaces --narrows-scope --excluded-tables", "They only make a job count for less."),
+    ("--never-saved --json-output", "They relax no check."),
+    ("--dead-node --new-host --chooses-seeds", "The cluster names its commands for self-healing."),
+    ("--saved-name --cluster-name --settings --source-cluster", "The operator gives the value."),
+    ("--admin --admin-password --no-auth", "They apply to a new cluster, which the screen shows."),
+    ("--confirmation --asks-to-continue", "The operator still has to answer."),
+    ("--purges-data --deletes-machines", "They add to a question; the deed needs an import."),
+];
+
+#[test]
+fn every_role_has_a_grant_or_a_reason() {
+    let schema = include_str!("../../../../../wit/schema/contract.schema.json");
+    let schema: Value = serde_json::from_str(schema).unwrap();
+    let mut without_grant = Vec::new();
+    for (kind, prefix) in [("CommandRole", ""), ("ArgumentRole", "--")] {
+        for variant in schema["$defs"][kind]["oneOf"].as_array().unwrap() {
+            let role = variant["const"].as_str().unwrap();
+            let (own, of_argument) =
+                if prefix.is_empty() { (vec![role], vec![]) } else { (vec![], vec![role]) };
+            let arguments =
+                json!([{"name": "a", "kind": "text", "help": "", "roles": of_argument}]);
+            let command =
+                Manifest { roles: Some(from_json(json!(own))), ..command_with(arguments) };
+            if CommandRoles::of(&command).effects().permissions().is_empty() {
+                without_grant.push(format!("{prefix}{role}"));
+            }
+        }
+    }
+    let mut explained =
+        Vec::from_iter(WITHOUT_GRANT.iter().flat_map(|(roles, _)| roles.split(' ')));
+    without_grant.sort();
+    explained.sort();
+    assert_eq!(without_grant, explained, "give the role a grant in effects.rs, or a reason here");
 }
