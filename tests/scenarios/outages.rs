@@ -24,7 +24,8 @@ fn address(env: &TestEnv, node: usize) -> String {
 /// when the job knows that node 1 has died meanwhile.
 async fn restart_beside_a_death(after: &str) -> (TestEnv, RunningCli) {
     let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
-    let env = TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await;
+    let env =
+        TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), spares: 1, ..spec }).await;
     let nodetool = env.waiting_nodetool(after);
     let words = ["--plain", "--host", &address(&env, 0), "--nodetool", &nodetool];
     let mut job = RunningCli::new(env.spawn_job("restart", &words));
@@ -61,6 +62,16 @@ async fn drained_node_is_brought_back_beside_a_dead_neighbour() {
     assert!(!explained.assert_stdout(&cause).out.contains("skip"));
     let start = format!("node start @1 --seed-host @2 {}", env.access_flags());
     env.expect_cli(&start, 0, "verified healthy").await;
+    job.finish().await.code(0);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn job_goes_on_after_its_dead_observer_is_replaced() {
+    let (env, mut job) = restart_beside_a_death("drain").await;
+    job.wait_for_line("so too few nodes answer").await;
+    env.wait_until(|sim| sim.serves_clients(0)).await;
+    env.expect_line("replace --node @1 --new-host @3 --yes-through join", 0, "replaced @1").await;
     job.finish().await.code(0);
     env.shutdown().await;
 }

@@ -424,6 +424,7 @@ impl Driver {
                 Wakeup::Message(DriverMessage::JournalFailed(error)) => return Err(error.into()),
                 Wakeup::Round(Ok(round)) => JobEvent::RoundObserved(round),
                 Wakeup::Round(Err(RoundError::NoMajority(why))) => JobEvent::RoundFailed(why),
+                Wakeup::Round(Err(RoundError::ObserverLeft(node))) => JobEvent::ObserverLeft(node),
                 Wakeup::Round(Err(RoundError::ObserversDown(nodes))) => {
                     JobEvent::ObserversDown(nodes)
                 }

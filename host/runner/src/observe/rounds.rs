@@ -49,6 +49,8 @@ pub(crate) struct RoundRunner {
 pub(crate) enum RoundError {
     /// These observers are down. With them, the round would have had its majority.
     ObserversDown(Vec<NodeId>),
+    /// This observer is no longer in the ring. A majority of the others has answered.
+    ObserverLeft(NodeId),
     /// Any other reason. The text includes the first failure.
     NoMajority(String),
 }
@@ -406,6 +408,10 @@ impl RoundCollector {
     fn finish(mut self) -> Result<Round, RoundError> {
         let (observers, given) = (self.request.observers.len(), self.answers.views.len());
         if self.observers_asked_at.is_some() && observers > 0 && given * 2 <= observers {
+            let left = self.request.observers.iter().find(|node| self.answers.has_left(**node));
+            if let Some(node) = left.filter(|_| given * 2 > observers - 1) {
+                return Err(RoundError::ObserverLeft(*node));
+            }
             let mut down = self.request.observers;
             down.retain(|node| self.answers.is_down(*node));
             if (given + down.len()) * 2 > observers {

@@ -29,6 +29,8 @@ pub enum JobEvent {
     RoundFailed(String),
     /// A round lacked its majority because these observers are down.
     ObserversDown(Vec<NodeId>),
+    /// A round lacked its majority because this observer is no longer in the ring.
+    ObserverLeft(NodeId),
     /// The runner's machine slept for this many milliseconds. Any round in progress is discarded.
     Slept(u64),
     /// An action starts on the node. Earlier observations of the node no longer count.

@@ -77,6 +77,12 @@ impl Scheduler {
                 self.observed.history.note_failure(nodes.clone(), now);
                 self.hold_without_round(GateFailure::ObserversDown(nodes), reason, now);
             }
+            // Rounds ask that node, and so fail, until a new topology lacks it.
+            JobEvent::ObserverLeft(node) => {
+                let address = self.job.topology().node(node).address;
+                self.on_round_failed(format!("{address} has left the ring"), now);
+                self.request_topology();
+            }
             JobEvent::Slept(ms) => {
                 let seconds = ms.div_ceil(1000);
                 let reason = format!(

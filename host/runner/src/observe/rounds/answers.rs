@@ -86,12 +86,22 @@ impl RoundAnswers {
     /// Returns `true` if the node sent no view, and all views show it as down. That may be the view
     /// of a minority, so it explains a failed round and must permit nothing.
     pub(super) fn is_down(&self, node: NodeId) -> bool {
-        let mut views = self.views.iter().chain(self.own_views.values().flatten()).peekable();
         let shows_down = |view: &RingView| {
             view.observer != node
                 && view.statuses.get(&node).is_some_and(|status| status.liveness == Liveness::Down)
         };
-        views.peek().is_some() && views.all(shows_down)
+        self.all_views().next().is_some() && self.all_views().all(shows_down)
+    }
+
+    /// Returns `true` if no view lists the node. That takes two views, because a node that has just
+    /// started knows only a part of the ring.
+    pub(super) fn has_left(&self, node: NodeId) -> bool {
+        let omits = |view: &RingView| view.observer != node && view.statuses.get(&node).is_none();
+        self.all_views().count() >= 2 && self.all_views().all(omits)
+    }
+
+    fn all_views(&self) -> impl Iterator<Item = &RingView> {
+        self.views.iter().chain(self.own_views.values().flatten())
     }
 
     /// Returns `true` if some of a subject's own answers are missing.
