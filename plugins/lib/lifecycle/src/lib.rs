@@ -18,6 +18,7 @@ pub mod settings;
 mod snapshots;
 mod start;
 mod start_limits;
+pub mod start_obstacles;
 mod table_choice;
 
 pub use names::{check_keyspace, check_table, check_tag};

@@ -3,6 +3,7 @@ use crate::{
     Release,
     setting_access::may_record,
     settings::{self, Support, top},
+    start_obstacles::{NodeIdentity, ObstacleKind, StartFacts},
 };
 use quorate_confedit::{Refusal, Yaml};
 use quorate_sdk::{Failure, Remedy};
@@ -127,20 +128,21 @@ pub fn check_release(
         matches!(settings::support(key, release), Support::Rejected | Support::Doubtful)
     };
     let (mut warnings, mut refusals) = (Vec::new(), Vec::new());
-    for key in new.keys().into_iter().filter(|key| is_unknown(key)) {
+    let identity = NodeIdentity { release: Some(release.clone()), ..NodeIdentity::default() };
+    let facts = StartFacts { identity, earlier_yaml: Some(old.clone()), ..StartFacts::default() };
+    for obstacle in facts.key_obstacles(path, new) {
+        let ObstacleKind::UnknownKey(key) = &obstacle.kind else { continue };
         let advice = settings::advice(key, line);
         let doubt = format!("unknown setting {key}: Cassandra {line} may not start{advice}");
         if let Some(at) = old.line(key) {
             warnings.push(format!("{path}: line {at}: {doubt}"));
-        } else if IRREVERSIBLE_KEYS.contains(&key) {
+        } else if IRREVERSIBLE_KEYS.contains(&key.as_str()) {
             let why = format!(
                 "Cassandra {release} does not accept the setting {key}, and it cannot be rolled \
                  back (start a new job without it)"
             );
             return Err(Failure::new("refused", why).with_remedy(Remedy::CorrectArgument));
-        } else if settings::support(key, release) == Support::Rejected
-            && unknown != UnknownKeys::Allowed
-        {
+        } else if obstacle.is_certain && unknown != UnknownKeys::Allowed {
             refusals.push(format!("Cassandra {release} does not accept the setting {key}{advice}"));
         } else {
             warnings.push(doubt);
