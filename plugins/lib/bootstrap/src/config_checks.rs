@@ -70,7 +70,10 @@ impl<H: BootstrapHost> Preflight<'_, H> {
             rack: "rack1".into(),
             ..self.node.facts().clone()
         };
-        self.problems.extend(draft.snitch_problem(self.node, &simple_snitch));
+        match draft.snitch_problem(self.node, &simple_snitch) {
+            Some(problem) => self.problems.push(problem),
+            None => self.check_own_topology_file(),
+        }
     }
 
     /// Compares the host's own settings with the donor's. `picks_tokens` says that the file

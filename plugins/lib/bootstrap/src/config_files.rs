@@ -20,7 +20,8 @@ use quorate_membership::{endpoint::Endpoint, nodes::is_member};
 use quorate_sdk::{Failure, Node, NodeFacts, WriteOptions};
 
 pub(crate) const RACK_FILE: &str = "cassandra-rackdc.properties";
-const TOPOLOGY_FILE: &str = "cassandra-topology.properties";
+pub(crate) const TOPOLOGY_FILE: &str = "cassandra-topology.properties";
+pub(crate) const PROPERTY_FILE_SNITCH: &str = "PropertyFileSnitch";
 pub(crate) const GOSSIPING_SNITCH: &str = "GossipingPropertyFileSnitch";
 
 pub(crate) type YamlEdit<'a> = &'a dyn Fn(&mut Yaml) -> Result<(), Failure>;
@@ -222,7 +223,7 @@ impl ConfigDraft {
             GOSSIPING_SNITCH => return Some(format!("{} has no {RACK_FILE} to copy", donor.key)),
             "SimpleSnitch" => format!("{}:{}", donor.data_center, donor.rack),
             "RackInferringSnitch" => Vec::from_iter(address.split('.').skip(1).take(2)).join(":"),
-            "PropertyFileSnitch" if !address.contains(':') => {
+            PROPERTY_FILE_SNITCH if !address.contains(':') => {
                 let get = |key| properties::get(self.text_of(TOPOLOGY_FILE)?, key).ok().flatten();
                 let is_listed = get(&address).or_else(|| get("default")).as_ref() == Some(&wanted);
                 return (!is_listed).then(|| {

@@ -248,6 +248,46 @@ fn kept_files_are_checked_before_any_change() {
     assert_eq!(hosts.files(), before);
 }
 
+const BY_FILE: &str = r"sed -i s/GossipingProperty/Property/ cassandra.yaml
+    printf '192.0.2.%s = dc1:r1\r\n' 1 2 3 >cassandra-topology.properties
+    echo default=DC1:r1 >>cassandra-topology.properties";
+
+/// `n3` is a second member, with the files of the new host's machine.
+#[test]
+fn every_member_must_list_the_new_host() {
+    let lacking = format!("{BY_FILE}; sed -i '/2.2 /s/^/#/' cassandra-topology.properties");
+    let mut hosts = Hosts::new(BY_FILE, &lacking);
+    hosts.run(Grow, "check", &[]).unwrap();
+    assert_has(&hosts.log.borrow(), &["cannot read cassandra-topology.properties on 192.0.2.3:"]);
+
+    hosts.nodes[2].state.0 = "UN".into();
+    let problem = ["lacks 192.0.2.2=dc1:r1 on 192.0.2.3 (to accept"];
+    for command in [Grow, Replace, AddDc] {
+        hosts.assert_refused(command, &[], &problem);
+    }
+    hosts.assert_refused(Grow, &["keep-config"], &problem);
+    hosts.run(Grow, "check", &["ignore-check=config"]).unwrap();
+
+    let change_snitch = "sed -i 's/ Property/ GossipingProperty/' cassandra.yaml";
+    hosts.donor.sh(change_snitch);
+    hosts.assert_refused(Grow, &[], &problem);
+    hosts.new.sh("sed -i s/DC1/dc1/ cassandra-topology.properties");
+    hosts.run(Grow, "check", &[]).unwrap();
+    hosts.new.sh(&format!("{change_snitch}; : >cassandra-topology.properties"));
+    hosts.run(Grow, "check", &[]).unwrap();
+}
+
+#[test]
+fn new_hosts_must_list_each_other() {
+    let lacking = format!("{BY_FILE}; sed -i '/2.3 /d' cassandra-topology.properties");
+    let mut hosts = Hosts::new(&lacking, &lacking);
+    hosts.nodes[2].state.0 = "--".into();
+    hosts.assert_refused(Grow, &[], &["lacks 192.0.2.3=dc1:r1 on 192.0.2.1"]);
+    for command in [Grow, AddDc, Create] {
+        hosts.assert_refused(command, &["keep-config"], &["needs 192.0.2.3=dc1:r1 in /"]);
+    }
+}
+
 #[test]
 fn rebuild_checks_rack_and_token_count_first() {
     let mut hosts = Hosts::new("", "sed -i s/=r1/=x/ cassandra-rackdc.properties");

@@ -47,6 +47,7 @@ mod temporary_settings;
 mod test_hosts;
 mod token_settings;
 mod tokens;
+mod topology_file;
 mod watch;
 
 pub use installation::{ENV_FILE, Installation, edit_file, edit_yaml};

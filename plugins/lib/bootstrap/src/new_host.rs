@@ -295,8 +295,11 @@ impl<'a, H: BootstrapHost + PeerFiles> NewHost<'a, H> {
         let mut preflight = self.preflight(&survey)?;
         preflight.check_clock(&self.donor.facts)?;
         preflight.check_network(&survey.draft, &nodes::observers(self.nodes, self.node.facts()))?;
-        if !survey.draft.is_kept && !self.args.flag("keep-config")? {
-            preflight.problems.extend(survey.draft.snitch_problem(self.node, &self.donor.facts));
+        let is_copy = !survey.draft.is_kept && !self.args.flag("keep-config")?;
+        match is_copy.then(|| survey.draft.snitch_problem(self.node, &self.donor.facts)).flatten() {
+            Some(problem) => preflight.problems.push(problem),
+            None if self.is_in_place() => {}
+            None => preflight.check_topology_files(self.args, self.nodes),
         }
         let gossip = self.read_gossip()?;
         if !self.is_in_place() {

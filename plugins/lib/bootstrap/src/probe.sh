@@ -101,6 +101,28 @@ configuration) # CONF_DIR YAML
     addresses=$(ip -o address show scope global 2>/dev/null | awk '$3 ~ /^inet/ { sub(/\/.*/, "", $4); print $4 }')
   for name in $(uname -n) $addresses; do echo "name $name"; done
   ;;
+topology) # CONF_DIR YAML LINE...: the first line ADDRESS=DC:RACK that PropertyFileSnitch does not follow.
+  if [ -n "$2" ]; then
+    [ -r "$2" ] || exit
+    grep -qE "^endpoint_snitch *:[^#]*[ .\"']PropertyFileSnitch" "$2" || exit 0
+  fi
+  file=$1/cassandra-topology.properties
+  [ -r "$file" ] || exit
+  shift 2
+  printf '%s\n' "$@" | awk '
+    {
+      line = $0
+      gsub(/[\r\\]|^[ \t]+/, "")
+      key = place = $0
+      sub(/[ \t=:].*/, "", key)
+      sub(/^[^ \t=:]*[ \t]*[=:]?[ \t]*/, "", place)
+      sub(/[ \t]*:[ \t]*/, ":", place)
+      sub(/[ \t]+$/, "", place)
+    }
+    FILENAME ~ /properties$/ { places[key] = place; next }
+    key != "" && places[(key in places) ? key : "default"] != place && !found++ { print "missing " line }
+  ' "$file" - || exit
+  ;;
 account) # DATA_DIR
   stat -L -c 'owner %U:%G' "$1/system" 2>/dev/null || stat -L -c 'owner %U:%G' "$1" 2>/dev/null
   ;;

@@ -80,10 +80,12 @@ impl Host for &Hosts {
     }
     fn progress(&self, _: &str, _: u64, _: u64) {}
     fn sleep_ms(&self, _: u64) {}
+    fn topology(&self) -> Answer<Topology> {
+        Ok(Topology { cluster: "test".into(), nodes: self.nodes.clone() })
+    }
     delegate! {
         now_ms() -> u64;
         random() -> u64;
-        topology() -> Answer<Topology>;
         refresh(key: &str) -> Answer<NodeFacts>;
         wait(condition: &Condition, limit_ms: Option<u64>) -> Answer<WaitResult>;
     }
