@@ -62,11 +62,46 @@ try_rclone() {
         </dev/null 2>"$scratch/log"
 }
 
+# fail_known PATTERN CURE...: fails with the cure if $message has this error. quorate shows only
+# 200 characters of the last line, and in S3's messages the error's name can come later than that.
+fail_known() {
+    known=$(printf '%s\n' "$message" | grep -oiE "$1" | sed -n 1p)
+    shift
+    [ -n "$known" ] || return 0
+    printf '%s\n' "$message" >&2
+    fail "rclone $failed_verb failed with \"$known\": $*"
+}
+
+# quorate cannot set these options itself: aws:kms without a key id would override the bucket's key.
+fail_known_errors() {
+    remote="in the remote in each node's rclone.conf"
+    fail_known 'md5 hash(es)? differ|Etag differ' "if the bucket uses SSE-KMS, set" \
+        "server_side_encryption = aws:kms, and sse_kms_key_id to its key, $remote"
+    fail_known 'kms:(GenerateDataKey|Decrypt)' "allow each node's login kms:GenerateDataKey and kms:Decrypt" \
+        "for the bucket's key"
+    fail_known 'form of Server Side Encryption' "for SSE-C, set sse_customer_algorithm and sse_customer_key $remote"
+    fail_known 'AuthorizationHeaderMalformed|PermanentRedirect|incorrect region|IllegalLocationConstraint' \
+        "set the bucket's region, and any endpoint, $remote"
+    fail_known 'RequestTimeTooSkewed|date header too old|token must be a short-lived' \
+        "correct this node's clock, for example with NTP"
+    fail_known 'has expired or is not yet valid' "correct this node's clock, or renew the store's certificate"
+    fail_known 'signed by unknown authority' "add the CA of the store to this node's trusted certificates"
+    fail_known 'NoCredentialProviders|no EC2 IMDS role found|could not find default credentials' \
+        "give the machine a role or service account, or set keys $remote"
+    fail_known 'InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken' \
+        "correct or renew the keys of $(id -un) on this node, in rclone.conf or ~/.aws"
+    fail_known 'AccessDenied' "check the bucket's policy and locks, and that the remote in this node's rclone.conf" \
+        "has keys or env_auth = true"
+}
+
 # Fails with rclone's last message. Azure's have several lines, and a URL's query can be a secret.
 fail_rclone() {
     message=$(awk 'sub(/^[0-9\/]+ [0-9:]+ (NOTICE: )?/, "") { text = $0; next }
         !/^ *(-*$|<)/ { text = text (text == "" ? "" : "; ") $0 }
-        END { print text }' "$scratch/log" | sed -E 's|(://[^ ?"]*)\?[^ "]*|\1|g' | cut -c -400)
+        END { print text }' "$scratch/log" | sed -E 's|(://[^ ?"]*)\?[^ "]*|\1|g')
+    failed_verb=$1
+    case $STORE in /*) ;; *) fail_known_errors ;; esac
+    message=$(printf '%s\n' "$message" | cut -c -400)
     case $message in */index*'is a file not a'* | *'limit to single files'*/index*) fail_missing_key ;; esac
     fail "rclone $1 failed: $message"
 }

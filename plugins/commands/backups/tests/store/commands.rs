@@ -223,3 +223,29 @@ RESPONSE 404: 404 The specified container does not exist.
                  RESPONSE 404: 404 The specified container does not exist.";
     assert!(message.ends_with(cause), "{message}");
 }
+
+#[test]
+#[ignore = "needs rclone"]
+fn well_known_error_of_a_bucket_names_its_cure() {
+    let site = Site::new();
+    site.sh("echo 'cat log >&2; exit 1' >bin/rclone; chmod +x bin/*");
+    let kms = "server_side_encryption = aws:kms, and sse_kms_key_id to its key, in the remote in \
+               each node's rclone.conf";
+    for (error, cure) in [
+        (r#"corrupted on transfer: md5 hash differ "76" vs "57""#, kms),
+        (r#"corrupted on transfer: md5 hashes differ src(s) "76" vs dst(d) "57""#, kms),
+        ("AccessDenied: not authorized to perform: kms:GenerateDataKey", "the bucket's key"),
+        ("The object was stored using a form of Server Side Encryption.", "sse_customer_key"),
+        ("api error AuthorizationHeaderMalformed", "set the bucket's region"),
+        ("api error RequestTimeTooSkewed", "correct this node's clock"),
+        ("x509: certificate signed by unknown authority", "add the CA"),
+        ("NoCredentialProviders: no valid providers in chain", "give the machine a role"),
+        ("api error InvalidAccessKeyId", "renew the keys"),
+        ("api error AccessDenied", "env_auth = true"),
+    ] {
+        let request = "x".repeat(400);
+        site.sh(&format!("echo '2026/12/30 22:44:01 Failed to copy: {request}: {error}' >log"));
+        let message = site.backup("1", json!({"store": "remote:b"})).unwrap_err().message;
+        assert!(message.contains(cure), "{message}");
+    }
+}
