@@ -5,16 +5,16 @@ use crate::{
 };
 use quorate_lifecycle::DirectorySettings;
 use quorate_node_data::{BackupManifest, FileList, Transfer, answer, place};
-use quorate_sdk::{Cql, Failure, Host, Nodetool, Outcome, Replicas, Script};
+use quorate_sdk::{Backups, Cql, Failure, Host, Nodetool, Outcome, Replicas, Script};
 
-pub(crate) fn take_snapshot<H: Cql + Host + Nodetool + Replicas + Script>(
+pub(crate) fn take_snapshot<H: Backups + Cql + Host + Nodetool + Replicas + Script>(
     snapshot: &NodeSnapshot<'_, H>,
     scope: &Transfer,
     settings: &DirectorySettings,
 ) -> Result<Outcome, Failure> {
     let manifest = snapshot.draft(snapshot.ask_origin()?, settings)?;
     snapshot.step("claim_tag").stdin(manifest.to_json()?).check()?;
-    snapshot.take(scope, &[])
+    snapshot.take(scope, &[]).map(|(outcome, _)| outcome)
 }
 
 /// Uploads the files and then the manifest, unless an earlier attempt has.

@@ -11,7 +11,7 @@ use quorate_node_data::{
 };
 use quorate_sdk::{
     BackupReport, Backups, Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts,
-    Nodetool, Outcome, Replicas, Script,
+    Nodetool, Outcome, Replicas, Results, Script,
 };
 use std::collections::BTreeSet;
 
@@ -141,14 +141,15 @@ pub(crate) struct NodeUpload<'a, H> {
     pub(crate) snapshot: NodeSnapshot<'a, H>,
 }
 
-impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<'_, H> {
+impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups + Results> NodeUpload<'_, H> {
     fn step(&self, name: &str) -> Call<'_> {
         let NodeSnapshot { tag, directories, .. } = &self.snapshot;
         let script = [RECORDS, &snapshot_script(), include_str!("differential.sh")].concat();
         self.own_store.step(&script, name, directories).env("TAG", tag)
     }
 
-    /// Takes the snapshot, once the node is known to reach the store.
+    /// Takes the snapshot, once the node is known to reach the store. A warning about an unfinished
+    /// restore becomes the run's value, which holds the purge back.
     pub(crate) fn take_snapshot(
         &self,
         scope: &Transfer,
@@ -161,7 +162,9 @@ impl<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups> NodeUpload<
         manifest.authenticator = Some(settings.authenticator()?.into());
         manifest.authorizer = Some(settings.authorizer()?.into());
         self.step("claim_tag_in_store").stdin(manifest.to_json()?).check()?;
-        self.snapshot.take(scope, &ALWAYS)
+        let (outcome, warning) = self.snapshot.take(scope, &ALWAYS)?;
+        warning.map_or(Ok(()), |text| self.store.node().set_value(&text))?;
+        Ok(outcome)
     }
 
     /// Uploads the files that the store lacks, or with `is_full` all, and then the node's records.

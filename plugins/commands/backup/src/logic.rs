@@ -2,7 +2,7 @@
 use crate::{
     by_command,
     differential::{self, NodeUpload},
-    list, medusa, preview, purge,
+    list, medusa, preview, purge, restores,
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
@@ -63,10 +63,13 @@ fn dispatch<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backu
         node.host().report_backups(&BackupReport::Made { complete })?;
     }
     match method {
-        Method::Medusa => match node.stage()? {
-            MedusaStage::Snapshot => medusa::take_snapshot(node, &tag),
-            MedusaStage::Medusa => medusa::upload(node, &tag),
-        },
+        Method::Medusa => {
+            let check = || check_restores(node, args, &tag);
+            match node.stage()? {
+                MedusaStage::Snapshot => medusa::take_snapshot(node, &tag, &check),
+                MedusaStage::Medusa => medusa::upload(node, &tag, &check),
+            }
+        }
         Method::Command(command) => run_with_command(node, args, tag, command),
         Method::Store(store) => {
             run_with_store(&store.open(node, &node.context().cluster), args, tag)
@@ -82,6 +85,20 @@ fn find_snapshot<'a, H: Host + Script + Files>(
     let settings = Paths::find(node, args)?.directory_settings(node)?;
     let settings = settings.with_working_directory(node)?;
     Ok((NodeSnapshot { node, tag, directories: settings.sstables()? }, settings))
+}
+
+/// Makes the check of [`restores`] for Medusa, which works even if quorate finds no paths.
+fn check_restores<H: Host + Script + Files + Backups>(
+    node: &Node<H>,
+    args: &Args,
+    tag: &str,
+) -> Result<(), Failure> {
+    let warning = match find_snapshot(node, args, tag.into()) {
+        Ok((snapshot, _)) => restores::check(node, &snapshot.directories, &[])?,
+        Err(failure) => Some(format!("cannot look for an unfinished restore: {failure}")),
+    };
+    warning.iter().for_each(|text| node.warn(text));
+    Ok(())
 }
 
 /// Clears the snapshots of abandoned backups, and names those that stay. No backup fails over them.

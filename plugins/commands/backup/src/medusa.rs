@@ -19,6 +19,9 @@ printf '%s\n' "$rows" | awk 'sub(/^medusa-/, "", $1) && !seen[$1]++ { print $1 }
 # C* impact: none
 "#;
 
+/// A check that no roll-back has emptied the tables.
+type RestoreCheck<'a> = &'a dyn Fn() -> Result<(), Failure>;
+
 fn can_use_snapshot<H: Host + Shell>(node: &Node<H>) -> Result<bool, Failure> {
     Ok(answer(node.shell(["medusa", "backup", "--help"]))?.contains(USE_SNAPSHOT))
 }
@@ -49,6 +52,7 @@ fn clear_abandoned<H: Host + Nodetool + Script + Backups>(node: &Node<H>) -> Res
 pub(crate) fn take_snapshot<H: Host + Nodetool + Script + Shell + Backups>(
     node: &Node<H>,
     tag: &str,
+    check_restores: RestoreCheck<'_>,
 ) -> Result<Outcome, Failure> {
     if !can_use_snapshot(node)? {
         node.warn(&format!("this Medusa lacks {USE_SNAPSHOT}: it takes the snapshot later"));
@@ -61,6 +65,7 @@ pub(crate) fn take_snapshot<H: Host + Nodetool + Script + Shell + Backups>(
         clear_snapshot(node, tag)?;
     }
     node.nodetool(["snapshot", "-t", &format!("medusa-{tag}")]).check()?;
+    check_restores().or_else(|refusal| clear_snapshot(node, tag).and(Err(refusal)))?;
     Ok(Outcome::done(format!("took the snapshot medusa-{tag}")))
 }
 
@@ -68,6 +73,7 @@ pub(crate) fn take_snapshot<H: Host + Nodetool + Script + Shell + Backups>(
 pub(crate) fn upload<H: Host + Nodetool + Shell>(
     node: &Node<H>,
     tag: &str,
+    check_restores: RestoreCheck<'_>,
 ) -> Result<Outcome, Failure> {
     let is_retry = node.context().attempt > 1;
     if is_retry {
@@ -75,6 +81,9 @@ pub(crate) fn upload<H: Host + Nodetool + Shell>(
         clear_snapshot(node, tag)?;
     }
     let flag = (!is_retry && can_use_snapshot(node)?).then_some(USE_SNAPSHOT);
+    if flag.is_none() {
+        check_restores()?;
+    }
     let uploaded = node.shell(["medusa", "backup", "--backup-name", tag].into_iter().chain(flag));
     uploaded.check().inspect_err(|failure| {
         // A Medusa that fails early leaves the snapshot. One that may still run needs it.
@@ -90,7 +99,25 @@ pub(crate) fn upload<H: Host + Nodetool + Shell>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_sdk::testing::{Scripted, ok, printed};
     use std::process::Command;
+
+    #[test]
+    fn medusa_gets_no_snapshot_of_a_roll_back() {
+        let help = |text| ("shell medusa backup --help", printed(text));
+        let host = Scripted::new([
+            help(USE_SNAPSHOT),
+            ("script [] {quorate:nodetool}", ok()),
+            ("nodetool snapshot -t medusa-t", ok()),
+            ("nodetool clearsnapshot -t medusa-t", ok()),
+            help(""),
+        ]);
+        let (node, refusal) = (host.node("UN"), Failure::new("refused", "a roll-back runs"));
+        let check = || Err(refusal.clone());
+        assert_eq!(take_snapshot(&node, "t", &check), Err(refusal.clone()));
+        assert_eq!(upload(&node, "t", &check), Err(refusal.clone()));
+        host.assert_finished();
+    }
 
     /// The shell stands in for Medusa, since its own arguments name a backup.
     #[test]

@@ -1,14 +1,16 @@
 //! The stage of a dry run, which changes nothing on the node or in the store.
-use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method, views::add_views};
+use crate::{
+    differential::owns_data, restores, snapshot::NodeSnapshot, stages::Method, views::add_views,
+};
 use quorate_lifecycle::TableChoice;
 use quorate_membership::text;
 use quorate_node_data::{Transfer, answer, query_views, step};
-use quorate_sdk::{Cql, Failure, Files, Host, Nodetool, Outcome, Replicas, Script};
+use quorate_sdk::{Backups, Cql, Failure, Files, Host, Nodetool, Outcome, Replicas, Script};
 
 const SCRIPT: &str = include_str!("preview.sh");
 
 /// Checks the node, the chosen names and the store. Returns the sizes of the keyspaces.
-pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files + Cql>(
+pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups>(
     snapshot: &NodeSnapshot<'_, H>,
     scope: &Transfer,
     method: &Method<'_>,
@@ -30,6 +32,9 @@ pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files + Cql>(
     known.sort();
     known.dedup();
     scope.names().iter().try_for_each(|name| TableChoice::check_exists(name, &known))?;
+    if let Some(warning) = restores::check(node, &snapshot.directories, scope.names())? {
+        node.warn(&warning);
+    }
     if let Method::Store(options) = method {
         answer(options.open(node, &node.context().cluster).step(SCRIPT, "reach_store", &[]))?;
         node.info("the store can be read; a dry run does not try to write to it");

@@ -36,8 +36,12 @@ pub(crate) fn run<H: Host + Script + Files + Backups + Results>(
 ) -> Result<Outcome, Failure> {
     let (node, backup) = (store.node(), store.of_running_backup(tag)?.find(tag)?);
     let is_sweep = node.context().stage == "sweep";
-    if backup.state() != BackupState::Complete || backup.is_damaged {
-        let text = format!("nothing is purged, because {tag} is {}", backup.state_word());
+    let obstacle = match backup.state() == BackupState::Complete && !backup.is_damaged {
+        true => node.values::<String>("snapshot")?.into_iter().find_map(|run| run.value),
+        false => Some(format!("{tag} is {}", backup.state_word())),
+    };
+    if let Some(obstacle) = obstacle {
+        let text = format!("nothing is purged, because {obstacle}");
         if !is_sweep {
             node.warn(&text);
         }

@@ -1,9 +1,9 @@
 //! Takes and clears the snapshot of one node.
-use crate::views::with_views;
+use crate::{restores, views::with_views};
 use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, CHECK_SSTABLES_SCRIPT, Origin, Transfer, answer, step};
 use quorate_sdk::{
-    Call, Cql, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script,
+    Backups, Call, Cql, Failure, Host, Node, Nodetool, Outcome, Replicas, ResultNote, Script,
 };
 
 const DISK_GUARD: &str =
@@ -60,15 +60,30 @@ impl<H: Host + Nodetool + Replicas + Script + Cql> NodeSnapshot<'_, H> {
         answer(self.step("read_draft"))
     }
 
-    /// Takes the snapshot of `scope` and of the `extra` keyspaces. The tag must be claimed.
-    pub(crate) fn take(&self, scope: &Transfer, extra: &[&str]) -> Result<Outcome, Failure> {
+    /// Takes the snapshot of `scope` and of the `extra` keyspaces. The tag must be claimed. Returns
+    /// the warning of [`restores::check`] too.
+    pub(crate) fn take(
+        &self,
+        scope: &Transfer,
+        extra: &[&str],
+    ) -> Result<(Outcome, Option<String>), Failure>
+    where
+        H: Backups,
+    {
+        // A restore may end, or begin, between a check and the snapshot.
+        let check = || restores::check(self.node, &self.directories, scope.names());
+        let taken = check().and_then(|earlier| {
+            self.take_and_check(scope, extra)?;
+            Ok(check()?.or(earlier))
+        });
         // The job goes on without a node that fails here, so no later stage would clear it.
-        self.take_and_check(scope, extra).inspect_err(|_| {
+        let warning = taken.inspect_err(|_| {
             if let Err(failure) = self.clear() {
                 self.node.warn(&format!("the snapshot {} may remain: {failure}", self.tag));
             }
         })?;
-        Ok(Outcome::done(format!("took the snapshot {}", self.tag)))
+        warning.iter().for_each(|text| self.node.warn(text));
+        Ok((Outcome::done(format!("took the snapshot {}", self.tag)), warning))
     }
 
     fn take_and_check(&self, scope: &Transfer, extra: &[&str]) -> Result<(), Failure> {

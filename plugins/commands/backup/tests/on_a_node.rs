@@ -4,7 +4,7 @@ use command_backup::{plan, run};
 use quorate_node_data::{BackupManifest, answer, step, testing::Machine};
 use quorate_sdk::{
     BackupReport, Failure, Node, NodeFacts, Outcome, PlanContext, ResultNote, RunContext,
-    testing::{Reply, Scripted, args, facts, ok, printed},
+    testing::{Reply, Scripted, args, exit, facts, ok, printed},
 };
 use serde_json::json;
 
@@ -82,6 +82,7 @@ fn unrestorable_snapshot_is_not_uploaded() {
 fn medusa_uploads_the_common_snapshot_if_it_can() {
     let help = |text| ("shell medusa backup --help", printed(text));
     let report = || ("backups report", Reply::Json(json!(null)));
+    let no_paths = || ("script [] paths", exit(1, "no cassandra.yaml"));
     let new = vec![
         report(),
         help("  --use-existing-snapshot"),
@@ -90,11 +91,17 @@ fn medusa_uploads_the_common_snapshot_if_it_can() {
         ("nodetool clearsnapshot -t medusa-backup-cancelled", ok()),
         ("backups job-state hand", Reply::Json(json!("unknown"))),
         ("nodetool snapshot -t medusa-backup-job", ok()),
+        no_paths(),
         help("  --use-existing-snapshot"),
         ("shell medusa backup --backup-name backup-job --use-existing-snapshot", ok()),
     ];
-    let old =
-        vec![report(), help(""), help(""), ("shell medusa backup --backup-name backup-job", ok())];
+    let old = vec![
+        report(),
+        help(""),
+        help(""),
+        no_paths(),
+        ("shell medusa backup --backup-name backup-job", ok()),
+    ];
     for calls in [new, old] {
         let (host, given) = (Scripted::new(calls), [("tool".into(), json!("medusa"))]);
         let context = PlanContext { arguments: given.into(), ..Default::default() };

@@ -30,6 +30,7 @@ mod schema;
 mod shares;
 mod store;
 mod table_sizes;
+mod unfinished_restores;
 mod url;
 
 pub use acceptance::Acceptance;
@@ -53,6 +54,7 @@ pub use remedy::with_argument_remedy;
 pub use retention::Retention;
 pub use schema::SchemaObject;
 pub use store::{DOWNLOAD_SCRIPT, Store, StoreOptions, to_json_line};
+pub use unfinished_restores::{RestoreState, UnfinishedRestore, safety_snapshot, undo_command};
 
 quorate_sdk::instantiate![
     NodeFiles::<Real>::download,

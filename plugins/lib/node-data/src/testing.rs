@@ -82,6 +82,12 @@ impl Machine {
         fs::read_to_string(format!("{}/{name}", self.root)).ok()
     }
 
+    fn append(&self, name: &str, line: &str) {
+        let path = format!("{}/{name}", self.root);
+        let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
+        file.write_all(format!("{line}\n").as_bytes()).unwrap();
+    }
+
     fn facts(&self) -> NodeFacts {
         let state = if fs::exists(format!("{}/up", self.root)).unwrap() { "UN" } else { "DN" };
         let release = fs::read_to_string(format!("{}/release", self.root)).unwrap();
@@ -126,9 +132,13 @@ fn denied<T>() -> Result<T, CallError> {
     Err(CallError::new("denied", "the test's node doesn't offer this call"))
 }
 
-/// The file `topology` gives the ring other nodes, as JSON.
+/// The file `topology` gives the ring other nodes, as JSON. Warnings are added to `warnings`.
 impl Host for &Machine {
-    fn log(&self, _: Level, _: &str) {}
+    fn log(&self, level: Level, text: &str) {
+        if level == Level::Warn {
+            self.append("warnings", text);
+        }
+    }
     fn progress(&self, _: &str, _: u64, _: u64) {}
     fn sleep_ms(&self, _: u64) {}
     fn now_ms(&self) -> u64 {
@@ -207,9 +217,7 @@ impl Backups for &Machine {
         Ok(state.map_or(JobState::Unknown, |text| serde_json::from_str(&text).unwrap()))
     }
     fn report_backups(&self, report: &BackupReport) -> Result<(), CallError> {
-        let path = format!("{}/reports", self.root);
-        let mut file = fs::File::options().create(true).append(true).open(path).unwrap();
-        file.write_all((serde_json::to_string(report).unwrap() + "\n").as_bytes()).unwrap();
+        self.append("reports", &serde_json::to_string(report).unwrap());
         Ok(())
     }
 }

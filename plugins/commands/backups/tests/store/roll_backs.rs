@@ -75,3 +75,27 @@ fn absent_node_loads_nothing_and_is_repaired() {
     // The stage `repair` takes its tables from this value.
     assert_eq!(site.sh("test ! -e loaded; cat value-load"), r#"["shop.carts"]"#);
 }
+
+#[test]
+#[ignore = "needs rclone"]
+fn unfinished_restore_keeps_its_source_from_a_purge() {
+    let (site, keep_one) = (site_with_backup(), json!({"keep-last": 1}));
+    let work = "d1/.quorate-restore-other/backups";
+    site.sh(&format!("mkdir -p {work}; cd {work}; echo shop/carts >tables; : >truncated"));
+    let message = site.backup("2", keep_one.clone()).unwrap_err().message;
+    assert!(message.contains("in the middle of the roll-back other"), "{message}");
+    assert_eq!(site.complete_tags(), ["backup-1"]);
+
+    // A merge, a streamed restore and a restore of the node leave these files.
+    site.sh(&format!("rm {work}/truncated"));
+    for (job, file) in [("3", "offered"), ("4", "streamed"), ("5", "cleared")] {
+        site.sh(&format!(": >{work}/{file}"));
+        let summary = site.backup(job, keep_one.clone()).unwrap();
+        assert!(summary.starts_with("nothing is purged, because the restore other"), "{summary}");
+        site.sh(&format!("rm {work}/{file} value-snapshot"));
+    }
+    assert_eq!(site.complete_tags().len(), 4);
+    site.sh(&format!(r#": >{work}/offered; echo '"closed"' >job-other"#));
+    site.backup("6", keep_one).unwrap();
+    assert_eq!(site.complete_tags(), ["backup-6"]);
+}
