@@ -102,6 +102,7 @@ mod restore_cluster;
 mod restore_node;
 mod returning_node;
 mod ring_views;
+mod roll_back;
 mod rolling_order;
 mod scripts;
 mod scrub;

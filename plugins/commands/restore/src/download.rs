@@ -3,7 +3,7 @@ use crate::{
     compatibility, local_snapshot,
     node_restore::{NodeRestore, RestoreHost, as_paths},
     preview,
-    schema_report::with_snapshot,
+    schema_report::{short_list, with_snapshot},
     stages::Source,
     table_schema::TableSchema,
 };
@@ -12,13 +12,19 @@ use quorate_lifecycle::Release;
 use quorate_membership::text::{self, digest};
 use quorate_node_data::{BackupManifest, Origin, Transfer, answer, part_name, place};
 use quorate_sdk::{Failure, Outcome, Remedy};
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The snapshots of one `TRUNCATE` or `DROP` are at most this many seconds apart.
 const SAME_STATEMENT_S: u64 = 600;
 
-/// The digest of a node's chosen tables, and the first and last time of its snapshots.
-type Choice = (String, (u64, u64));
+/// A run's value has room for the positions of this many tables.
+pub(crate) const MAX_EMPTY_TABLES: usize = 1500;
+
+/// The digest of a node's chosen tables, and the first and last time of its snapshots. In a
+/// roll-back, the positions of the tables of which the node will load no SSTable follow.
+#[derive(Serialize, Deserialize)]
+struct Choice(String, (u64, u64), #[serde(default)] BTreeSet<usize>);
 
 /// Returns the node as it is now, if it can load files.
 fn ready_origin(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Origin, Failure> {
@@ -190,8 +196,14 @@ pub(crate) fn check(restore: &NodeRestore<'_, impl RestoreHost>) -> Result<Outco
     choose_files(restore)?;
     restore.check_formats(&manifest, &now)?;
     if options.creates_tables() {
-        let choice: Choice = (digest(&restore.schema_report()?.tables().join(" ")), times);
-        restore.node.set_value(&choice)?;
+        let (tables, mut empty) = (restore.schema_report()?.tables(), BTreeSet::new());
+        if options.rolls_back {
+            let output = answer(restore.step("print_empty_tables"))?;
+            let positions =
+                output.lines().filter_map(|line| tables.binary_search(&line.into()).ok());
+            empty.extend(positions.take(MAX_EMPTY_TABLES));
+        }
+        restore.node.set_value(&Choice(digest(&tables.join(" ")), times, empty))?;
     }
     if let Some(doubt) = restore.compare_rings(&manifest.origin, &now) {
         if options.rolls_back {
@@ -264,11 +276,30 @@ pub(crate) fn compare_nodes(restore: &NodeRestore<'_, impl RestoreHost>) -> Resu
     }
 }
 
+/// Warns of the chosen `tables` of which no node has an SSTable in the source.
+pub(crate) fn warn_of_empty_source(
+    restore: &NodeRestore<'_, impl RestoreHost>,
+    tables: &[String],
+) -> Result<(), Failure> {
+    let runs = restore.node.values::<Choice>("check")?;
+    let sets = runs.into_iter().filter_map(|run| run.value).map(|Choice(.., empty)| empty);
+    let empty = sets.reduce(|all, own| &all & &own).unwrap_or_default();
+    let names = empty.into_iter().filter_map(|at| tables.get(at).cloned());
+    if let Some(names) = short_list(names.collect()) {
+        restore.node.warn(&format!(
+            "the roll-back leaves {names} empty, because {} has no rows there. If you expect rows, \
+             cancel this job, and choose an earlier backup or snapshot",
+            restore.options.tag
+        ));
+    }
+    Ok(())
+}
+
 fn difference(choices: &[Choice], tag: &str) -> Option<&'static str> {
     if choices.windows(2).any(|pair| pair[0].0 != pair[1].0) {
         return Some("some tables were saved only on some nodes: name each table with --table");
     }
-    let times = || choices.iter().flat_map(|(_, (first, last))| [*first, *last]);
+    let times = || choices.iter().flat_map(|Choice(_, (first, last), _)| [*first, *last]);
     let is_spread = times().max()? - times().min()? > SAME_STATEMENT_S;
     (is_spread && ["truncated", "dropped"].contains(&tag)).then_some(
         "the snapshots are from different times: give a whole name from `quorate list-snapshots`",
@@ -341,12 +372,13 @@ pub(crate) fn judge_damage(restore: &NodeRestore<'_, impl RestoreHost>) -> Resul
 
 #[cfg(test)]
 mod tests {
-    use super::difference;
+    use super::{Choice, difference};
 
     #[test]
     fn nodes_must_agree_on_tables_and_time() {
         let with = |tables: &str, time, tag| {
-            difference(&[("a".into(), (0, 0)), (tables.into(), (time, time))], tag)
+            let choice = |tables: &str, time| Choice(tables.into(), (time, time), [].into());
+            difference(&[choice("a", 0), choice(tables, time)], tag)
         };
         assert_eq!([with("a", 9, "truncated"), with("a", 9000, "weekly")], [None; 2]);
         assert!(with("a", 9000, "truncated").unwrap().contains("different times"));

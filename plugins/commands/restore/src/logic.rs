@@ -1,6 +1,7 @@
 //! Chooses the work of a stage of `restore`.
 use crate::{
-    download, new_tables,
+    download::{self, MAX_EMPTY_TABLES},
+    new_tables,
     node_restore::{NodeRestore, RestoreHost},
     preview,
     roll_back::{self, RollBack},
@@ -13,9 +14,6 @@ use quorate_lifecycle::Paths;
 use quorate_node_data::answer;
 use quorate_sdk::{Args, Failure, Host, Node, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A run's value has room for the positions of this many tables.
-const MAX_EMPTY_TABLES: usize = 1500;
 
 /// Runs one stage on one node.
 ///
@@ -83,6 +81,9 @@ fn run_stage<H: RestoreHost>(node: &Node<H>, args: &Args) -> Result<Outcome, Fai
             }
             let (report, outcome) = restore.check_tables()?;
             if rolls_back {
+                if is_first {
+                    download::warn_of_empty_source(restore, &report.tables())?;
+                }
                 RollBack(restore).record()?;
             } else if !restore.options.creates_tables() {
                 record_empty_tables(restore, &report.tables())?;

@@ -7,15 +7,16 @@ use crate::{
     node_restore::{NodeRestore, RestoreHost},
     ring_digest::ring_lines,
     schema_report::SchemaReport,
-    stages::table_flags,
     table_metrics::{Counts, TableMetric, WRITES, growth, has_client_writes, read_both, total},
     truncation::ClusterTables,
 };
+use quorate_backup_store::{RestoreState, UnfinishedRestore, safety_snapshot, undo_command};
 use quorate_lifecycle::clear_snapshot;
 use quorate_membership::{nodes, text::digest};
 use quorate_node_data::{Origin, answer};
 use quorate_repair::embedded;
 use quorate_sdk::{Condition, CqlOptions, Failure, Node, Outcome, Remedy, ResultNote};
+use serde::{Deserialize, Serialize};
 
 /// A run's value has room for the names of this many tables.
 const MAX_REPAIRED_NAMES: usize = 25;
@@ -23,6 +24,11 @@ const WAIT_MS: u64 = 30_000;
 
 /// The generation of a node's process, and its writes.
 type WriteCounts = (Option<u64>, NodeWrites);
+
+/// The value of the stage `snapshot`: the [`WriteCounts`], and the jobs of the unfinished
+/// roll-backs whose marks the node has.
+#[derive(Serialize, Deserialize)]
+struct SnapshotValue(Option<u64>, NodeWrites, #[serde(default)] Vec<String>);
 
 /// Refuses early what would keep the tables from being truncated.
 pub(crate) fn check_cluster(node: &Node<impl RestoreHost>) -> Result<(), Failure> {
@@ -64,15 +70,40 @@ pub(crate) struct RollBack<'a, H>(pub(crate) &'a NodeRestore<'a, H>);
 
 impl<H: RestoreHost> RollBack<'_, H> {
     fn safety_snapshot(&self) -> String {
-        format!("before-restore-{}", self.0.node.context().job)
+        safety_snapshot(&self.0.node.context().job)
     }
 
-    fn undo_command(&self) -> String {
-        let transfer = &self.0.options.transfer;
+    /// Lists the other jobs that have not finished their restore of these tables, oldest first.
+    fn other_restores(&self, tables: &[String]) -> Result<Vec<UnfinishedRestore>, Failure> {
+        let mut restores = UnfinishedRestore::list(self.0.node, &self.0.directories, tables)?;
+        restores.retain(|restore| restore.job != self.0.node.context().job);
+        Ok(restores)
+    }
+
+    /// Names the commands that bring the old rows back. If an earlier try has truncated a table,
+    /// only its snapshot has them, so it must be loaded last.
+    fn describe_undo(&self, tables: &[String]) -> Result<String, Failure> {
+        let (node, transfer) = (self.0.node, &self.0.options.transfer);
+        let runs = node.values::<SnapshotValue>("snapshot")?;
+        let values = runs.into_iter().filter_map(|run| run.value);
+        let marked = Vec::from_iter(values.flat_map(|SnapshotValue(.., jobs)| jobs));
         // The snapshot has only the chosen tables, so their keyspaces mean the same.
         let names = if transfer.names().len() > 5 { &transfer.keyspaces } else { transfer.names() };
-        let (tag, flags) = (self.safety_snapshot(), table_flags(names));
-        format!("`quorate restore --roll-back --snapshot {tag}{flags}`")
+        let (mut commands, mut reason) = (vec![undo_command(&node.context().job, names)], None);
+        if !marked.is_empty() {
+            let earlier = self.other_restores(tables)?;
+            for first in earlier.iter().rev().filter(|other| marked.contains(&other.job)) {
+                if first.table_count == tables.len() {
+                    commands.clear();
+                }
+                commands.push(undo_command(&first.job, &first.names));
+                reason = Some(format!(
+                    ", because the unfinished roll-back {} had already removed rows",
+                    first.job
+                ));
+            }
+        }
+        Ok(commands.join(", and then ") + &reason.unwrap_or_default())
     }
 
     fn ring(&self) -> Result<String, Failure> {
@@ -136,7 +167,11 @@ impl<H: RestoreHost> RollBack<'_, H> {
         for condition in [Condition::NoStreams {}, Condition::SchemaAgreed {}] {
             node.wait(condition, Some(WAIT_MS))?;
         }
-        node.set_value(&self.write_counts(&report)?)?;
+        let others = self.other_restores(&report.tables())?.into_iter();
+        let marked =
+            others.filter(|other| other.state == RestoreState::Truncated).map(|other| other.job);
+        let (generation, writes) = self.write_counts(&report)?;
+        node.set_value(&SnapshotValue(generation, writes, marked.collect()))?;
         if node.context().attempt > 1 {
             clear_snapshot(node, &tag, &self.0.directories)?;
         }
@@ -156,7 +191,7 @@ impl<H: RestoreHost> RollBack<'_, H> {
             node.set_value(&true)?;
             return Ok(Outcome::done("the tables were truncated before"));
         }
-        if node.values::<WriteCounts>("snapshot")?.iter().any(|run| run.value.is_none()) {
+        if node.values::<SnapshotValue>("snapshot")?.iter().any(|run| run.value.is_none()) {
             return Err(new_job("a node has no safety snapshot, so nothing is truncated"));
         }
         let earlier = state.lines().last().and_then(|line| line.strip_prefix("begun"));
@@ -175,8 +210,8 @@ impl<H: RestoreHost> RollBack<'_, H> {
                      since the check, and the safety snapshot may lack rows",
                 ));
             }
-            answer(restore.step("begin_truncation"))?;
         }
+        answer(restore.step("begin_truncation"))?;
         restore.reset_repairs()?;
         let mut done = earlier.and_then(|count| count.trim().parse().ok()).unwrap_or(0);
         if let Err(failure) = cluster.truncate(&mut done) {
@@ -190,15 +225,15 @@ impl<H: RestoreHost> RollBack<'_, H> {
     }
 
     pub(crate) fn load(&self) -> Result<Outcome, Failure> {
-        if !self.0.node.values::<bool>("truncate")?.iter().any(|run| run.value.is_some()) {
+        let (node, tables) = (self.0.node, self.0.schema_report()?.tables());
+        if !node.values::<bool>("truncate")?.iter().any(|run| run.value.is_some()) {
             let why = format!(
                 "the truncation was skipped, so the tables may be half empty. Roll back again, or \
                  get the old rows back with {}",
-                self.undo_command()
+                self.describe_undo(&tables)?
             );
             return Err(Failure::new("refused", why).with_remedy(Remedy::NewJob));
         }
-        let (node, tables) = (self.0.node, self.0.schema_report()?.tables());
         if answer(self.0.step("begin_load"))?.trim_end().ends_with("first") {
             self.look_for_streams(&tables)?;
         }
@@ -224,11 +259,13 @@ impl<H: RestoreHost> RollBack<'_, H> {
     pub(crate) fn verify(&self) -> Result<Outcome, Failure> {
         let (node, report, tag) = (self.0.node, self.0.schema_report()?, self.safety_snapshot());
         node.note(ResultNote::product(format!("rolled back to {}", self.0.options.tag)));
-        node.note(ResultNote::next_step(format!(
-            "check the rows. If they are right, run `quorate clear-snapshots --tag {tag}`, and \
-             clear any truncated-… snapshots. If not, undo this with {}",
-            self.undo_command()
-        )));
+        if node.context().target_index == 0 {
+            node.note(ResultNote::next_step(format!(
+                "check the rows. If they are right, run `quorate clear-snapshots --tag {tag}`, and \
+                 clear any truncated-… snapshots. If not, undo this with {}",
+                self.describe_undo(&report.tables())?
+            )));
+        }
         if node.context().left_out > 0 && node.context().target_index == 0 {
             node.add_finding(
                 "a skipped node was emptied but not loaded, so reads miss rows. Roll back again \
@@ -241,7 +278,8 @@ impl<H: RestoreHost> RollBack<'_, H> {
                 "a stream ran or an SSTable arrived before the load, so replaced rows may be back",
             )?;
         }
-        let before = node.value_of::<WriteCounts>("snapshot", &node.facts().key)?.value;
+        let before = node.value_of::<SnapshotValue>("snapshot", &node.facts().key)?.value;
+        let before = before.map(|SnapshotValue(generation, writes, _)| (generation, writes));
         let of_clients = before.and_then(|(_, (_, of_clients))| of_clients);
         let of_clients = of_clients.filter(|_| client_writes::wait_until_counted(node).is_some());
         let (generation, now) = self.write_counts(&report)?;

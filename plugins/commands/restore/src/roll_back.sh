@@ -8,6 +8,12 @@ describe_download() {
     find "$work/data" -type f ! -name '*-TOC.txt' ! -name '*-Summary.db' -printf '%P %s %T@ %i\n' | sort
 }
 
+# Prints the first chosen tables without an SSTable, as many as fit into an answer.
+print_empty_tables() {
+    awk '$3 ~ /^[^\/]*\/[^\/]*\/[^\/]*-Data\.db$/ { sub(/\/[^\/]*$/, "", $3); print $3 }' "$work/chosen" |
+        sort -u | comm -13 - "$work/tables" | tr / . | awk '(bytes += length + 1) <= 30000'
+}
+
 seal_download() { describe_download >"$work/sealed"; }
 
 check_download() {
@@ -43,7 +49,10 @@ put_mark() {
     sync "$work/$1" "$work"
 }
 
-begin_truncation() { put_mark truncating; }
+begin_truncation() {
+    rm -f "$work/replaced"
+    [ -f "$work/truncating" ] || put_mark truncating
+}
 
 count_truncated() { echo "$COUNT" >"$work/truncating"; }
 
@@ -52,9 +61,21 @@ end_truncation() { put_mark truncated; }
 # Prints `first` if no attempt has offered files to Cassandra.
 begin_load() {
     end_truncation
+    rm -f "$work/replaced"
     [ -f "$work/offered" ] || echo first
 }
 
 note_stream() { put_mark streamed; }
 
 stream_state() { [ ! -f "$work/streamed" ] || echo streamed; }
+
+# Also notes in the directories of unfinished roll-backs that these tables are whole again. Backups
+# and later roll-backs read that through unfinished_restores.sh.
+clean_up() {
+    for earlier in "$1"/.quorate-restore-*/backups; do
+        if [ ! -f "$work/tables" ] || [ ! -f "$earlier/sealed" ]; then continue; fi
+        cat "$work/tables" >>"$earlier/replaced"
+        give "$1" "$earlier/replaced"
+    done
+    remove_aside "$1" "$RESTORE"
+}

@@ -4,7 +4,8 @@ use quorate_sdk::{AfterFailure, Stage};
 const MAX_NAMED: usize = 10;
 const HALF_DONE: &str = "The tables may be empty or lack rows. Keep their clients stopped, and \
                          retry; do not skip a node. To get the old rows back instead, roll back \
-                         with --snapshot and the name before-restore-ID, with this job's id.";
+                         with --snapshot and the name before-restore-ID, with the id of the first \
+                         job that has emptied them.";
 
 fn question(names: &[String]) -> String {
     let describe = |name: &String| match name.contains('.') {

@@ -1,7 +1,10 @@
 //! `--roll-back`, `--snapshot` and `--as`, on a node in a temporary directory.
 use command_restore::{plan, run};
 use quorate_node_data::testing::Machine;
-use quorate_sdk::{Args, Node, PlanContext, RunContext, testing::facts};
+use quorate_sdk::{
+    Args, Node, PlanContext, RunContext,
+    testing::{args, facts},
+};
 use serde_json::{Value, json};
 
 /// `writes` holds the write count. While `writer` exists, each read raises it. While `late` exists,
@@ -42,6 +45,7 @@ const SCHEMA: &str = "d1/shop/carts-01/schema.cql";
 struct Job {
     machine: Machine,
     arguments: Value,
+    id: &'static str,
 }
 
 impl Job {
@@ -49,7 +53,7 @@ impl Job {
     fn new(change: &str) -> Self {
         let arguments = json!({"snapshot": "old", "roll-back": true, "other-ring": true,
             "table": ["shop.carts"]});
-        let job = Self { machine: Machine::default(), arguments };
+        let job = Self { machine: Machine::default(), arguments, id: "job" };
         job.sh(&format!("{CASSANDRA}\n{change}"));
         job.snapshot("old");
         job
@@ -67,15 +71,37 @@ impl Job {
         Args::new(serde_json::from_value(self.arguments.clone()).unwrap())
     }
 
+    fn node(&self, stage: &str) -> Node<&Machine> {
+        let usual = self.machine.node(stage);
+        let context = RunContext { job: self.id.into(), ..usual.context().clone() };
+        Node::new(&self.machine, usual.facts().clone(), context)
+    }
+
     fn run(&self, stages: &str) {
         for stage in stages.split(' ') {
-            let result = run(&self.machine.node(stage), &self.args());
+            let result = run(&self.node(stage), &self.args());
             assert!(result.is_ok(), "{stage}: {result:?}");
         }
     }
 
+    /// Runs the stage `verify`, and returns its notes.
+    fn verify(&self) -> String {
+        let node = self.node("verify");
+        run(&node, &self.args()).unwrap();
+        format!("{:?}", node.notes())
+    }
+
+    /// Backs up these tables, or all data. Returns the message of a failure.
+    fn back_up(&self, tables: &[&str]) -> Result<(), String> {
+        let given = args([("upload", json!("true")), ("table", json!(tables))]);
+        ["snapshot", "upload"].into_iter().try_for_each(|stage| {
+            let result = command_backup::run(&self.machine.node(stage), &given);
+            result.map(drop).map_err(|failure| failure.message)
+        })
+    }
+
     fn assert_refused(&self, stage: &str, why: &str) {
-        let message = run(&self.machine.node(stage), &self.args()).unwrap_err().message;
+        let message = run(&self.node(stage), &self.args()).unwrap_err().message;
         assert!(message.contains(why), "{stage}: {message}");
     }
 }
@@ -105,6 +131,111 @@ fn safety_snapshot_has_the_replaced_rows_and_the_ring() {
     job.sh("printf 1 >start");
     job.arguments["other-ring"] = json!(true);
     job.assert_refused("check", "the ring has changed since the snapshot");
+}
+
+const UNTIL_EMPTY: &str = "check download schema tables quiet snapshot truncate";
+const FIRST_UNDO: &str =
+    "`quorate restore --roll-back --snapshot before-restore-job --table shop.carts`";
+
+fn job_with_two_tables() -> Job {
+    Job::new(&format!(
+        "mkdir d1/shop/more-02; sed s/carts/more/ {SCHEMA} >d1/shop/more-02/schema.cql"
+    ))
+}
+
+#[test]
+fn backup_refuses_a_table_until_its_roll_back_ends() {
+    let job = job_with_two_tables();
+    job.run(&format!("{CHECKS} quiet snapshot"));
+    job.back_up(&[]).unwrap();
+    job.run("truncate");
+    for tables in [&[][..], &["shop"], &["shop.carts"]] {
+        let message = job.back_up(tables).unwrap_err();
+        assert!(message.contains("`quorate continue job --retry-failed`"), "{message}");
+        assert!(message.contains(FIRST_UNDO), "{message}");
+    }
+    job.back_up(&["shop.more"]).unwrap();
+    job.run("load verify clear");
+    job.back_up(&[]).unwrap();
+}
+
+#[test]
+fn giving_up_a_roll_back_lets_backups_run() {
+    let mut job = Job::new(":");
+    job.run(UNTIL_EMPTY);
+    job.sh(r#"echo '"closed"' >job-job"#);
+    let message = job.back_up(&[]).unwrap_err();
+    assert!(message.contains("remove .quorate-restore-job from"), "{message}");
+    assert!(!message.contains("quorate continue"), "{message}");
+    job.sh("mv d1/.quorate-restore-job aside");
+    job.back_up(&[]).unwrap();
+
+    job.sh("mv aside d1/.quorate-restore-job");
+    (job.id, job.arguments["snapshot"]) = ("undo", json!("before-restore-job"));
+    job.run(UNTIL_EMPTY);
+    let message = job.back_up(&[]).unwrap_err();
+    assert!(message.contains("continue undo") && message.contains(FIRST_UNDO), "{message}");
+    job.run("load verify clear");
+    job.back_up(&[]).unwrap();
+}
+
+/// Another node sends the `TRUNCATE`, so this one has no mark.
+#[test]
+fn truncation_during_a_backup_is_noticed_without_a_mark() {
+    let job = Job::new(":");
+    job.run(&format!("{CHECKS} quiet snapshot"));
+    job.sh("echo 'case $* in *backup-job*) rm -f d?/shop/*/nb-* ;; esac' >before-snapshot");
+    assert!(job.back_up(&["shop"]).unwrap_err().contains("in the middle of the roll-back job"));
+    assert_eq!(job.sh("find d1 d2/ -name '*backup-job'"), "");
+
+    // Compactions leave the same picture after a job that has never truncated.
+    job.sh(r#"echo '"closed"' >job-job"#);
+    job.back_up(&["shop"]).unwrap();
+    job.sh("grep 'the restore job has not ended' warnings");
+}
+
+#[test]
+fn second_try_names_the_first_snapshot_as_its_undo() {
+    let mut job = job_with_two_tables();
+    job.run(UNTIL_EMPTY);
+    job.id = "second";
+    job.run(&format!("{UNTIL_EMPTY} load"));
+    let notes = job.verify();
+    assert!(notes.contains(&format!("undo this with {FIRST_UNDO}, because")), "{notes}");
+
+    job.sh("rm -r d1/.quorate-restore-second loaded");
+    (job.id, job.arguments["table"]) = ("wider", json!(["shop"]));
+    job.run(&format!("{UNTIL_EMPTY} load"));
+    let notes = job.verify();
+    assert!(notes.contains(&format!("wider --table shop`, and then {FIRST_UNDO}")), "{notes}");
+
+    job.run("clear");
+    job.sh("rm -r loaded");
+    job.id = "later";
+    job.run(&format!("{UNTIL_EMPTY} load"));
+    assert!(!job.verify().contains("before-restore-job"));
+}
+
+#[test]
+fn empty_source_gets_a_warning_before_the_question() {
+    let mut job = job_with_two_tables();
+    job.run(CHECKS);
+    job.sh("! grep -s empty warnings || exit 1; rm d?/shop/*/nb-*");
+    job.snapshot("empty");
+    job.arguments["snapshot"] = json!("empty");
+    job.run(CHECKS);
+    job.sh("grep 'leaves shop.carts empty, because empty has no rows' warnings");
+}
+
+#[test]
+fn values_of_a_released_job_are_read() {
+    let job = Job::new(":");
+    job.run("check download");
+    job.sh(r"sed -i 's/,\[\]\]$/]/; t; q1' value-check");
+    job.run("schema tables quiet snapshot");
+    job.sh(r"sed -i 's/,\[\]\]$/]/; t; q1' value-snapshot");
+    job.run("truncate load");
+    assert!(job.verify().contains(FIRST_UNDO));
 }
 
 #[test]
@@ -155,9 +286,7 @@ fn truncation_is_awaited_and_counter_write_is_reported() {
 
 #[test]
 fn retry_truncates_only_what_is_left() {
-    let mut job = Job::new(&format!(
-        "mkdir d1/shop/more-02; sed s/carts/more/ {SCHEMA} >d1/shop/more-02/schema.cql"
-    ));
+    let mut job = job_with_two_tables();
     job.arguments["table"] = json!(["shop"]);
     job.run(&format!("{CHECKS} quiet snapshot"));
     job.sh("echo 'case $1 in *more*) echo cql; exit 1 ;; esac' >on-change");
