@@ -7,6 +7,7 @@ use quorate_drift::{Configuration, Part, Value};
 use quorate_lifecycle::{
     Release,
     settings::{Support, advice, support},
+    start_obstacles::{ConfigFile, NodeIdentity, ObstacleKind, StartFacts},
 };
 use quorate_sdk::NodeFacts;
 
@@ -116,23 +117,25 @@ fn check_keys(found: &Configuration, facts: &NodeFacts, verdicts: &mut Verdicts)
         Ok(release) => release,
         Err(failure) => return verdicts.skip(&[Rule::UnknownSetting], failure.message),
     };
-    let mut has_doubt = false;
-    for key in found.yaml.keys() {
-        match support(key, &release) {
-            Support::Accepted => {}
-            Support::Doubtful | Support::NoTable => has_doubt = true,
-            Support::Rejected => verdicts.fault(
-                Rule::UnknownSetting,
-                key,
-                format!("Cassandra will not start again, because it does not know {key}"),
-                format!(
-                    "line {}{}",
-                    found.yaml.line(key).unwrap_or(0),
-                    advice(key, release.line())
-                ),
-                format!("`quorate configure --unset {} {NODES}`", shell_word(key)),
-            ),
+    let start = StartFacts {
+        identity: NodeIdentity::from_facts(facts),
+        yaml: Some(ConfigFile::changed("cassandra.yaml", found.yaml.text())),
+        ..StartFacts::default()
+    };
+    let mut has_doubt = support("cluster_name", &release) == Support::NoTable;
+    for obstacle in start.obstacles() {
+        let ObstacleKind::UnknownKey(key) = &obstacle.kind else { continue };
+        if !obstacle.is_certain {
+            has_doubt = true;
+            continue;
         }
+        verdicts.fault(
+            Rule::UnknownSetting,
+            key,
+            format!("Cassandra will not start again, because it does not know {key}"),
+            format!("line {}{}", found.yaml.line(key).unwrap_or(0), advice(key, release.line())),
+            format!("`quorate configure --unset {} {NODES}`", shell_word(key)),
+        );
     }
     if has_doubt {
         let why = format!("quorate does not know all settings of {release}");
@@ -148,17 +151,25 @@ fn check_replace_address(found: &Configuration, facts: &NodeFacts, verdicts: &mu
     if facts.state.0.ends_with('J') {
         return;
     }
-    for (name, consequence) in [
-        ("-Dcassandra.replace_address", "Cassandra will not start again"),
-        ("-Dcassandra.replace_address_first_boot", "a start with an empty disk replaces a node"),
-    ] {
-        let Some(setting) = found.settings.get(name) else { continue };
+    let names = ["-Dcassandra.replace_address", "-Dcassandra.replace_address_first_boot"];
+    let left_over = Vec::from_iter(names.into_iter().filter_map(|name| {
+        let setting = found.settings.get(name)?;
         // If no file shows it for certain, the process has it from a variable.
-        let (value, source) = match (&setting.file, &setting.running) {
-            (Value::Unset, _) | (Value::Unknown, Value::Unset | Value::Unknown) => continue,
-            (Value::Unknown, running) => (running, "cassandra-env.sh or the service's variables"),
-            (file, _) => (file, setting.source.as_str()),
-        };
+        Some(match (&setting.file, &setting.running) {
+            (Value::Unset, _) | (Value::Unknown, Value::Unset | Value::Unknown) => return None,
+            (Value::Unknown, running) => {
+                (name, running, "cassandra-env.sh or the service's variables")
+            }
+            (file, _) => (name, file, setting.source.as_str()),
+        })
+    }));
+    let options = Vec::from_iter(left_over.iter().map(|(name, ..)| *name)).join("\n");
+    let main_options = Some(ConfigFile::changed("", &options));
+    let consequence = match (StartFacts { main_options, ..StartFacts::default() }).obstacles()[..] {
+        [] => "a start with an empty disk replaces a node",
+        _ => "Cassandra will not start again",
+    };
+    for (name, value, source) in left_over {
         let fix = match source.ends_with(".options") {
             true => format!("`quorate configure --unset={name} {NODES}`"),
             false => format!("delete the option from {source}"),

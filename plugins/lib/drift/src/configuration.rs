@@ -1,12 +1,10 @@
 //! Reads the configuration of one node.
 use crate::{
-    Setting, Value, jvm_options,
-    location::{self, RACK_FILE},
-    yaml_copy,
+    Setting, Value, jvm_options, location, yaml_copy,
     yaml_settings::{RunningValues, YAML, YamlSettings},
 };
 use quorate_confedit::Yaml;
-use quorate_lifecycle::{Line, Paths, Release, ScriptReport};
+use quorate_lifecycle::{Line, Paths, Release, ScriptReport, start_obstacles::RACKDC};
 use quorate_sdk::{Args, Cql, Failure, Host, Node, NodeFactsExt, PeerFiles, PeerScript};
 use std::collections::BTreeMap;
 
@@ -135,16 +133,11 @@ impl Configuration {
             }
         }
         let were_edited = gaps.iter().all(|gap| gap.part != Part::JvmFiles)
-            && edited.iter().any(|path| *path != paths.yaml && !path.ends_with(RACK_FILE));
+            && edited.iter().any(|path| *path != paths.yaml && !path.ends_with(RACKDC));
         settings.extend(jvm_options::settings(&report, line, were_edited));
-        let snitch = yaml.scalar("endpoint_snitch").ok().flatten();
-        settings.extend(location::settings(&report, facts, snitch.and_then(short_class_name)));
+        settings.extend(location::settings(&report, facts, &yaml));
         Ok(Self { settings, gaps, paths, yaml, report, script_ms })
     }
-}
-
-fn short_class_name(class: &str) -> Option<&str> {
-    class.rsplit('.').next()
 }
 
 fn read_yaml<H: Host + PeerFiles>(node: &Node<H>, path: &str) -> Result<Yaml, Failure> {
@@ -173,7 +166,7 @@ fn edited_files(report: &ScriptReport) -> Vec<&str> {
 fn script_gaps(report: &ScriptReport, is_up: bool) -> Vec<Gap> {
     let gap = |part, why| Gap { part, why, is_permanent: false };
     let unreadable = report.values("unreadable").map(|name| {
-        let part = if name == RACK_FILE { Part::RackFile } else { Part::JvmFiles };
+        let part = if name == RACKDC { Part::RackFile } else { Part::JvmFiles };
         gap(part, format!("cannot read {name}; use --sudo"))
     });
     let unseen = report.last_value("process").is_none().then(|| {

@@ -1,20 +1,21 @@
 //! The settings of `cassandra-rackdc.properties`.
 use crate::{Setting, Value};
-use quorate_confedit::properties;
-use quorate_lifecycle::ScriptReport;
+use quorate_confedit::{Yaml, properties};
+use quorate_lifecycle::{
+    ScriptReport,
+    start_obstacles::{RACKDC, reads_rackdc},
+};
 use quorate_sdk::NodeFacts;
-
-pub(crate) const RACK_FILE: &str = "cassandra-rackdc.properties";
 
 /// Returns the file's settings. Only `GossipingPropertyFileSnitch` takes the node's data center and
 /// rack from there, so only then must they be those that the ring shows.
 pub(crate) fn settings(
     report: &ScriptReport,
     facts: &NodeFacts,
-    snitch: Option<&str>,
+    yaml: &Yaml,
 ) -> Vec<(String, Setting)> {
     let text = Vec::from_iter(report.values("rackdc")).join("\n");
-    let is_used = snitch == Some("GossipingPropertyFileSnitch");
+    let is_used = reads_rackdc(yaml);
     let keys = [("dc", &*facts.data_center), ("rack", &facts.rack)];
     let keys = keys.into_iter().chain([("dc_suffix", ""), ("prefer_local", "")]);
     let setting = |(key, in_ring): (&str, &str)| {
@@ -31,5 +32,5 @@ pub(crate) fn settings(
 }
 
 fn new(file: Value, running: Value, is_pending: bool) -> Setting {
-    Setting { source: RACK_FILE.into(), file, running, is_pending }
+    Setting { source: RACKDC.into(), file, running, is_pending }
 }

@@ -1,5 +1,5 @@
 # start_facts CONF_DIR YAML. Prints what facts.rs reads. It needs daemon.sh.
-# shellcheck shell=sh disable=SC2016,SC2154 # The quoted text is awk's; daemon.sh sets the variables.
+# shellcheck shell=sh disable=SC2016,SC2154 # The quotes hold awk; daemon.sh sets variables.
 start_facts() (
   set +efu
   export LC_ALL=C

@@ -1,5 +1,5 @@
-//! The real script runs on a directory that stands for a node, whose process has started 100 seconds
-//! before its files were written, unless a test moves that start.
+//! The real script runs on a directory that stands for a node. Its process has started 100
+//! seconds before its files were written, unless a test moves that start.
 use super::*;
 use std::{fs, process::Command};
 
