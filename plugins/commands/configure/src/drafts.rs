@@ -122,6 +122,12 @@ impl FileDraft {
         }
     }
 
+    /// Returns the new content of an edited file, and `None` for an upload.
+    pub(crate) fn text(&self) -> Option<String> {
+        let DraftContent::Text { bytes, .. } = &self.content else { return None };
+        Some(String::from_utf8_lossy(bytes).into())
+    }
+
     /// Returns `true` if the file is replaced or removed as a whole.
     pub(crate) fn is_upload(&self) -> bool {
         !matches!(self.content, DraftContent::Text { .. })

@@ -4,12 +4,11 @@
 //! `jvmNN-server.options` that fits its Java. Which Java the next start uses is unknown, so an edit
 //! has to be right for each of them.
 use crate::{
-    jvm_unlocks::known_unlock,
     reading::{MAX_TEXT_BYTES, refused},
     script,
 };
 use quorate_confedit::jvm;
-use quorate_lifecycle::{Paths, Release};
+use quorate_lifecycle::{Paths, Release, start_obstacles::known_unlock};
 use quorate_sdk::{Failure, FileFacts, Files, Host, Node, Script};
 
 const MAIN_FILE: &str = "jvm-server.options";

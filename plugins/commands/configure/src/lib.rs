@@ -9,7 +9,7 @@ mod jmx;
 mod job_copies;
 mod jvm_faults;
 mod jvm_files;
-mod jvm_unlocks;
+mod next_start;
 mod old_values;
 mod owner;
 mod reading;

@@ -3,6 +3,7 @@ use crate::{
     change::FileChangeSet,
     drafts::FileDraft,
     jmx::{JmxSetter, UNITS_SINCE},
+    next_start,
     request::{self, ConfigureRequest},
     roll::NodeRollout,
     script, undo,
@@ -130,11 +131,16 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
                    it would lose the writes in its commit log";
         return Err(Failure::new("refused", why));
     }
+    let obstacles = match is_check && node.facts().is_up() {
+        true => next_start::check(node, &request, &paths, &drafts),
+        false => Ok(()),
+    };
     let mut change = FileChangeSet::new(node, drafts)?;
     // An earlier attempt may have stopped the node, and have left no marker.
     change.needs_restart |= !is_check && node.context().attempt > 1 && !node.facts().is_up();
     if change.needs_restart {
         quorate_service::check_may_start(node)?;
+        obstacles?;
     }
     match (is_check, change.needs_restart) {
         (true, true) => {

@@ -9,10 +9,9 @@ use crate::{
     settings,
 };
 use quorate_confedit::{Refusal, Yaml, properties};
-use quorate_lifecycle::{Paths, Release};
+use quorate_lifecycle::{Paths, Release, start_obstacles::RACKDC};
 use quorate_sdk::{Failure, Files, Host, Node, Nodetool, Script, Shell};
 
-const RACKDC: &str = "cassandra-rackdc.properties";
 const RACKDC_KEYS: [&str; 5] = ["dc", "rack", "dc_suffix", "prefer_local", "ec2_naming_scheme"];
 
 /// Refuses sent files that change the node's identity or keep it from starting, and warns about

@@ -42,6 +42,7 @@ fn key_that_may_work_only_warns() {
 
     let node = machine();
     node.state().set(YAML, &format!("{OLD}patched_in: 1\n"));
+    node.state().start();
     assert_contains(&node.run("check", &json!({"set": ["patched_in=2"]})), "done");
     assert_contains(
         &node.state().warnings[0],
@@ -75,4 +76,30 @@ fn sent_properties_report_a_near_miss() {
         &node.state().warnings[0],
         "cassandra-rackdc.properties: line 2: Cassandra ignores",
     );
+}
+
+#[test]
+fn check_refuses_an_earlier_edit_unless_the_job_mends_it() {
+    let (node, set) = (machine(), "concurrent_reads=64");
+    node.state().set(YAML, &format!("{OLD}concurent_writes: 1\n"));
+    let end = node.run("check", &json!({"set": [set]}));
+    assert_contains(&end, "refused: Cassandra would not start again");
+    assert_contains(&end, "did you mean concurrent_writes?");
+    for arguments in [
+        json!({"unset": ["concurent_writes"]}),
+        json!({"file": file(OLD, YAML)}),
+        json!({"set": [set], "allow-unknown-settings": true}),
+    ] {
+        assert_contains(&node.run("check", &arguments), "done");
+    }
+    node.state().set(YAML, &format!("{OLD}cluster_name: other\n"));
+    assert_contains(&node.run("check", &json!({"set": [set]})), "set cluster_name to Test Cluster");
+}
+
+#[test]
+fn unreadable_start_facts_only_warn() {
+    let node = machine();
+    node.state().failing_call = "facts";
+    assert_contains(&node.run("check", &json!({"set": ["concurrent_reads=64"]})), "done");
+    assert_contains(&node.state().warnings[0], "cannot check that Cassandra starts again");
 }

@@ -149,7 +149,7 @@ impl Host for MockNode {
 
     fn topology(&self) -> CallResult<Topology> {
         let neighbour = facts(if self.state().is_being_replaced { "UJ" } else { "UN" });
-        Ok(Topology { cluster: "test".into(), nodes: vec![neighbour] })
+        Ok(Topology { cluster: "Test Cluster".into(), nodes: vec![neighbour] })
     }
 
     fn refresh(&self, _: &str) -> CallResult<NodeFacts> {
@@ -210,6 +210,12 @@ impl Script for MockNode {
                 let names =
                     names.filter(|it| it.ends_with("-server.options") && !it.starts_with("jvm-"));
                 names.fold("files".to_owned(), |all, name| format!("{all} {name}"))
+            }
+            ["facts", ..] => {
+                let (started, written) =
+                    (state.running.as_ref().unwrap().0, &state.files[args[2].as_str()]);
+                let written = written.modified_ms / 1000;
+                format!("start-process {started}\nstart-times cassandra.yaml {written} {written}\n")
             }
             ["account", ..] => "7:8".into(),
             ["is-link", path] => {
