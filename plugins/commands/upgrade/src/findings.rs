@@ -3,11 +3,18 @@ use crate::{
     options::{IGNORE_FLAG, UpgradeOptions},
     permissions::UpgradeHost,
 };
+use quorate_lifecycle::start_obstacles::StartObstacle;
 use quorate_sdk::Node;
 
 pub(crate) struct StartupFinding {
     pub(crate) text: String,
     pub(crate) is_certain: bool,
+}
+
+impl From<StartObstacle> for StartupFinding {
+    fn from(obstacle: StartObstacle) -> Self {
+        Self { text: obstacle.to_string(), is_certain: obstacle.is_certain }
+    }
 }
 
 impl StartupFinding {

@@ -7,7 +7,11 @@ use crate::{
     record::{UpgradePhase, UpgradeRecord},
     rollback, server, yaml,
 };
-use quorate_lifecycle::{Started, try_start};
+use quorate_lifecycle::{
+    Started,
+    start_obstacles::{ObstacleKind, StartFacts},
+    try_start,
+};
 use quorate_sdk::{Failure, Node, Outcome, Remedy};
 
 /// The gates whose failure means that the node didn't come up. With any other, the node serves or
@@ -24,11 +28,14 @@ pub(crate) fn upgrade(
 ) -> Result<Outcome, Failure> {
     let running = server::running_release(node)?;
     let answers = running.is_some();
+    // A node that an earlier attempt has stopped cannot tell its identity.
+    let mut facts = StartFacts::default();
     let mut record = match UpgradeState::detect(node, options, running)? {
         UpgradeState::Upgraded => return Ok(already_on_release(options)),
         UpgradeState::NotStarted(mut record) => {
             options.service.check(node)?;
             ensure_snapshot(node, &record)?;
+            facts.identity = yaml::read_identity(node, &record)?;
             record.back_up_configuration(node)?;
             java::record_current(node, &record)?;
             record.save_phase(node, UpgradePhase::Changing)?;
@@ -48,7 +55,7 @@ pub(crate) fn upgrade(
             record
         }
     };
-    match install_and_start(node, options, &mut record)? {
+    match install_and_start(node, options, &mut record, &facts)? {
         Started::Healthy(healthy) => {
             let (UpgradeRecord { from, to, .. }, seconds) =
                 (&record, healthy.waited_ms.div_ceil(1000));
@@ -72,9 +79,10 @@ fn install_and_start(
     node: &Node<impl UpgradeHost>,
     options: &UpgradeOptions,
     record: &mut UpgradeRecord,
+    facts: &StartFacts,
 ) -> Result<Started, Failure> {
     if record.phase == UpgradePhase::Changing {
-        match install(node, options, record) {
+        match install(node, options, record, facts) {
             Ok(()) => record.save_phase(node, UpgradePhase::New)?,
             Err(bad) if FAILED_INSTALL_CODES.contains(&bad.code.as_str()) => {
                 return Ok(Started::Not(bad));
@@ -100,6 +108,7 @@ fn install(
     node: &Node<impl UpgradeHost>,
     options: &UpgradeOptions,
     record: &UpgradeRecord,
+    facts: &StartFacts,
 ) -> Result<(), Failure> {
     record.install(node, &options.installer, &record.to)?;
     // An install may have started the service, before its configuration was ready.
@@ -113,6 +122,13 @@ fn install(
     if fault.is_none() && record.leaves_3() && !options.ignores_startup_check {
         let old = yaml::read(node, record, &record.old_yaml(node)?)?;
         fault = yaml::closed_ssl_port(node, record, &old, &new)?;
+    }
+    // Cassandra notices another identity only after it has written files in its new formats.
+    if fault.is_none() && !options.ignores_startup_check {
+        let mut obstacles = yaml::obstacles(facts, record, &new).into_iter();
+        let found =
+            obstacles.find(|it| it.is_certain && matches!(it.kind, ObstacleKind::Identity(_)));
+        fault = found.map(|obstacle| obstacle.to_string());
     }
     fault.map_or(Ok(()), |why| Err(yaml::refused(&record.paths, why)))
 }

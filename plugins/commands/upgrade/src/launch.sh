@@ -1,6 +1,7 @@
 # Builds the JVM's options as bin/cassandra does, and tries them: `WORK CONF HOME INSTALLED`.
 # HOME holds the new release, which will lie at INSTALLED; both are empty if it isn't at hand.
-# Prints `env-fails WHY`, `jamm VERSION`, `heap SIZE`, `missing JAR` and `jvm-fails WHY`.
+# Prints `env-fails WHY`, `jamm VERSION`, `heap SIZE`, `missing JAR` and `jvm-fails WHY`,
+# and the lines of `start_facts`.
 trial_work=$1 trial_home=$3 trial_installed=$4
 cd "$trial_work/tmp" || exit
 export CASSANDRA_CONF="$2" CASSANDRA_LOG_DIR="$trial_work/tmp"
@@ -8,6 +9,7 @@ export CASSANDRA_CONF="$2" CASSANDRA_LOG_DIR="$trial_work/tmp"
 JAVA=${JAVA_HOME:+$JAVA_HOME/bin/}java
 env_file=$CASSANDRA_CONF/cassandra-env.sh
 
+start_facts "$CASSANDRA_CONF" ''
 sed -n 's/^[^#]*lib\/jamm-\([0-9.]*\)[.]jar.*/jamm \1/p' "$env_file" 2>/dev/null
 (
   JVM_OPTS=

@@ -7,10 +7,11 @@ use crate::{
     options::UpgradeOptions,
     permissions::UpgradeHost,
     record::{UpgradePhase, UpgradeRecord},
-    server, trial,
+    server, trial, yaml,
 };
 use quorate_lifecycle::{
     Paths, Release, check_tag, clear_snapshot, repairs_by_itself, require_no_start_limit,
+    start_obstacles::StartFacts,
 };
 use quorate_sdk::{Condition, Failure, Node, NodeFactsExt, Outcome};
 
@@ -116,13 +117,15 @@ pub(crate) fn check(
     let mut obstacles = data::describe_full_disks(node, &record)?;
     let (installer, java) = (&options.installer, JavaFacts::find(node, &record)?);
     obstacles.extend(installer.describe_misplaced_files(node, &record.target(&record.to))?);
+    let identity = yaml::read_identity(node, &record)?;
     if installer.config_script.is_none() {
-        let found = trial::unconverted_yaml(node, options, &record)?;
+        let facts = StartFacts { identity: identity.clone(), ..StartFacts::default() };
+        let found = trial::unconverted_yaml(node, options, &record, &facts)?;
         obstacles.extend(findings::obstacle(node, options, found));
     }
     // The config script may need what `fetch` brings. A dry run runs no such script.
     if !installer.fetches() && node.context().stage != "preview" {
-        let found = trial::run(node, options, &record, &java)?;
+        let found = trial::run(node, options, &record, &java, identity)?;
         obstacles.extend(findings::obstacle(node, options, found));
     }
     if record.crosses_lines() {
@@ -168,7 +171,9 @@ pub(crate) fn fetch(
         }
         UpgradeState::NotStarted(record) => {
             options.installer.fetch(node, &record.target(&record.to))?;
-            let found = trial::run(node, options, &record, &JavaFacts::find(node, &record)?)?;
+            let java = JavaFacts::find(node, &record)?;
+            let found =
+                trial::run(node, options, &record, &java, yaml::read_identity(node, &record)?)?;
             refuse(node, options, found)?;
         }
     }

@@ -8,7 +8,10 @@ use crate::{
     record::{self, UpgradeRecord},
     yaml,
 };
-use quorate_lifecycle::ScriptReport;
+use quorate_lifecycle::{
+    ScriptReport,
+    start_obstacles::{NodeIdentity, StartFacts},
+};
 use quorate_sdk::{Failure, Node};
 
 const SCRIPT: &str = concat!(
@@ -16,6 +19,8 @@ const SCRIPT: &str = concat!(
     "isolated_text() {\ncat <<'END_OF_TEXT'\n",
     include_str!("isolated.sh"),
     "END_OF_TEXT\n}\nlaunch_text() {\ncat <<'END_OF_TEXT'\n",
+    include_str!("../../../lib/lifecycle/src/daemon.sh"),
+    include_str!("../../../lib/lifecycle/src/start_obstacles/start_facts.sh"),
     include_str!("launch.sh"),
     "END_OF_TEXT\n}\n",
     include_str!("trial.sh"),
@@ -28,11 +33,12 @@ pub(crate) fn unconverted_yaml(
     node: &Node<impl UpgradeHost>,
     options: &UpgradeOptions,
     record: &UpgradeRecord,
+    facts: &StartFacts,
 ) -> Result<Vec<StartupFinding>, Failure> {
     let live = yaml::read(node, record, &record.paths.yaml)?;
     let is_final =
         options.installer.config_script.is_none() && !options.installer.may_change_configuration();
-    let found = yaml::findings(node, record, &live, &live)?;
+    let found = yaml::findings(node, record, facts, (&live, &live))?;
     Ok(found.into_iter().map(|finding| finding.certain_if(is_final)).collect())
 }
 
@@ -43,6 +49,7 @@ pub(crate) fn run(
     options: &UpgradeOptions,
     record: &UpgradeRecord,
     java: &JavaFacts,
+    identity: NodeIdentity,
 ) -> Result<Vec<StartupFinding>, Failure> {
     let (installer, mut found) = (&options.installer, Vec::new());
     let report = match launch(node, options, record, java) {
@@ -56,12 +63,19 @@ pub(crate) fn run(
         }
         Err(failure) => return Err(failure),
     };
+    // The script prints the options of both releases, and the new one reads only its own.
+    let as_upgraded = NodeIdentity { release: Some(record.to.clone()), ..identity.clone() };
+    let facts = StartFacts { identity, ..StartFacts::from_report(&report.0, None, as_upgraded) };
     match report.last_value("yaml") {
-        Some(path) => found.extend(converted_yaml(node, record, path)?),
+        Some(path) => found.extend(converted_yaml(node, record, &facts, path)?),
         None if installer.config_script.is_some() => {
-            found.extend(unconverted_yaml(node, options, record)?);
+            found.extend(unconverted_yaml(node, options, record, &facts)?);
         }
-        None => {}
+        None => {
+            let live = yaml::read(node, record, &record.paths.yaml)?;
+            let obstacles = yaml::obstacles(&facts, record, &live).into_iter();
+            found.extend(obstacles.filter(|it| it.file != "cassandra.yaml").map(Into::into));
+        }
     }
     let doubt = report.last_value("doubt");
     if let Some(why) = doubt {
@@ -76,10 +90,12 @@ pub(crate) fn run(
 fn converted_yaml(
     node: &Node<impl UpgradeHost>,
     record: &UpgradeRecord,
+    facts: &StartFacts,
     path: &str,
 ) -> Result<Vec<StartupFinding>, Failure> {
     let old = yaml::read(node, record, &record.paths.yaml)?;
-    match yaml::read(node, record, path).and_then(|new| yaml::findings(node, record, &old, &new)) {
+    let new = yaml::read(node, record, path);
+    match new.and_then(|new| yaml::findings(node, record, facts, (&old, &new))) {
         // After the install, the same failure would take the node back.
         Err(failure) if failure.code == "yaml" => {
             Ok(vec![StartupFinding::certain(failure.because("after --config-script").message)])

@@ -9,8 +9,9 @@ use crate::{
 use quorate_confedit::Yaml;
 use quorate_lifecycle::{
     Directories, Line, Paths, Release,
-    settings::{self, Support},
+    start_obstacles::{ConfigFile, NodeIdentity, ObstacleKind, StartFacts, StartObstacle},
 };
+use quorate_node_data::Identity;
 use quorate_sdk::{Failure, Node, NodeFacts};
 
 const ENCRYPTION: &str = "server_encryption_options";
@@ -64,14 +65,48 @@ pub(crate) fn require_old_mode(
     Err(Failure::new("not-ready", what))
 }
 
+/// Reads the identity of a serving node. Its yaml may already hold values for the new release, so
+/// it gives only what the node and the ring do not tell.
+pub(crate) fn read_identity(
+    node: &Node<impl UpgradeHost>,
+    record: &UpgradeRecord,
+) -> Result<NodeIdentity, Failure> {
+    let live = read(node, record, &record.paths.yaml);
+    let written = live.map(|yaml| NodeIdentity::from_yaml(&yaml)).unwrap_or_default();
+    let tokens = Identity::ask(node).map(|identity| identity.tokens.len());
+    let tokens = tokens.inspect_err(|failure| {
+        node.warn(&format!("taking the number of tokens from cassandra.yaml: {failure}"));
+    });
+    Ok(NodeIdentity {
+        release: Some(record.from.clone()),
+        cluster_name: Some(node.host().topology()?.cluster),
+        tokens: tokens.ok().or(written.tokens),
+        partitioner: written.partitioner,
+        ..NodeIdentity::from_facts(node.facts())
+    })
+}
+
+/// Returns the obstacles to the start of the new release with this yaml. `facts` has the rest.
+pub(crate) fn obstacles(
+    facts: &StartFacts,
+    record: &UpgradeRecord,
+    new: &Yaml,
+) -> Vec<StartObstacle> {
+    let yaml = Some(ConfigFile::changed("cassandra.yaml", new.text()));
+    let facts = StartFacts { yaml, next_release: Some(record.to.clone()), ..facts.clone() };
+    // The trial runs the JVM with its options, which tells more.
+    facts.obstacles().into_iter().filter(|it| it.kind != ObstacleKind::JvmOptions).collect()
+}
+
 /// Lists what is wrong with the yaml that the new release would start with.
 pub(crate) fn findings(
     node: &Node<impl UpgradeHost>,
     record: &UpgradeRecord,
-    old: &Yaml,
-    new: &Yaml,
+    facts: &StartFacts,
+    (old, new): (&Yaml, &Yaml),
 ) -> Result<Vec<StartupFinding>, Failure> {
-    let mut found = key_findings(record, old, new);
+    let facts = StartFacts { earlier_yaml: Some(old.clone()), ..facts.clone() };
+    let mut found = Vec::from_iter(obstacles(&facts, record, new).into_iter().map(Into::into));
     found.extend(describe_harm(node, record, new)?.map(StartupFinding::certain));
     found.extend(closed_ssl_port(node, record, old, new)?.map(StartupFinding::certain));
     if record.from.has_storage_mode()
@@ -84,36 +119,6 @@ pub(crate) fn findings(
         )));
     }
     Ok(found)
-}
-
-fn key_findings(record: &UpgradeRecord, old: &Yaml, new: &Yaml) -> Vec<StartupFinding> {
-    let (UpgradeRecord { from, to, .. }, keys) = (record, new.keys());
-    let mut found = Vec::new();
-    for key in &keys {
-        let advice = || settings::advice(key, to.line());
-        let is_removed =
-            record.crosses_lines() && settings::support(key, from) == Support::Accepted;
-        let finding = match settings::support(key, to) {
-            Support::Accepted => {
-                let is_twin = |other: &&str| other > key && keys.contains(other);
-                let twin = settings::other_names(key).into_iter().find(is_twin);
-                twin.map(|twin| {
-                    StartupFinding::possible(format!(
-                        "{to} may refuse {key} together with {twin}: remove one"
-                    ))
-                })
-            }
-            Support::Doubtful if !is_removed => (record.crosses_lines() || !old.has(key))
-                .then(|| StartupFinding::possible(format!("{to} may not know {key}{}", advice()))),
-            Support::Rejected | Support::Doubtful => Some(StartupFinding::certain(format!(
-                "{to} does not accept {key} in cassandra.yaml{}",
-                advice()
-            ))),
-            Support::NoTable => None,
-        };
-        found.extend(finding);
-    }
-    found
 }
 
 /// Says why a start with this yaml would succeed and do harm, if it would.

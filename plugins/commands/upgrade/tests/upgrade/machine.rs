@@ -16,7 +16,9 @@ case $1 in
 version) echo "ReleaseVersion: $(cat running)" ;;
 snapshot) for t in data/data/*/*; do cp -al $t s; mkdir $t/snapshots; mv s $t/snapshots/$3; done ;;
 clearsnapshot) rm -rf data/data/*/*/snapshots ;;
-info) printf '%s\n' 'Gossip active: true' 'Native Transport active: true' 'Uptime (seconds): 10' ;;
+info) printf '%s\n' 'Gossip active: true' 'Native Transport active: true' 'Uptime (seconds): 10' 'ID: a'
+  tokens=$(cat tokens 2>/dev/null || sed -n 's/^num_tokens: //p' conf/cassandra.yaml)
+  seq "${tokens:-1}" | sed 's/^/Token: /' ;;
 getautorepairconfig) echo 'enabled: true' ;;
 repair) echo "$*" >>calls; [ -f loses-server ] || echo 'Repair command #1 finished' ;;
 *) echo "$*" >>calls; [ ! -f "on-$1" ] || . "./on-$1" ;;
@@ -144,7 +146,7 @@ impl Host for MockNode {
         let version = self.file("neighbour").or(self.running());
         let state = self.file("neighbour-state").unwrap_or("UN".into());
         let neighbour = NodeFacts { key: "n2".into(), version, ..testing::facts(&state) };
-        Ok(Topology { cluster: "test".into(), nodes: vec![self.facts(), neighbour] })
+        Ok(Topology { cluster: "Test Cluster".into(), nodes: vec![self.facts(), neighbour] })
     }
     fn refresh(&self, _: &str) -> Result<NodeFacts, CallError> {
         Ok(self.facts())

@@ -85,11 +85,11 @@ fn stopped_node_remembers_old_release() {
 #[test]
 fn back_leads_only_to_the_release_before() {
     let machine = MockNode::on("4.0.17");
-    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
+    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >>conf/cassandra.yaml")).unwrap();
     assert_eq!(machine.run("check", &rollback_args("4.0.1", false)).unwrap_err().code, "record");
     machine.run("back", &rollback_args("4.0.17", false)).unwrap();
     assert_eq!(machine.sh("cat running conf/cassandra.yaml"), "4.0.17, num_tokens: 16");
-    assert_eq!(machine.sh("cat .quorate-upgrade/*/*/replaced/*"), "a: 1");
+    assert_eq!(machine.sh("cat .quorate-upgrade/*/*/replaced/*"), "num_tokens: 16, a: 1");
 }
 
 #[test]
@@ -254,7 +254,7 @@ fn retry_keeps_configuration_after_failed_drain() {
 fn rollback_reports_later_changes_and_omits_markers() {
     let machine = MockNode::on("4.0.17");
     machine.sh("touch conf/keys conf/keys.quorate-was");
-    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >conf/cassandra.yaml")).unwrap();
+    machine.run("canary", &upgrade_args("4.1.9", "echo 'a: 1' >>conf/cassandra.yaml")).unwrap();
     machine.sh("rm conf/*-was; echo new >conf/keys; touch -d tomorrow conf/keys");
     for stage in ["check", "back"] {
         machine.run(stage, &rollback_args("4.0.17", false)).unwrap();

@@ -262,3 +262,35 @@ fn check_resolves_paths_into_the_installation() {
         assert_eq!(lies_inside, is_refused.then_some(true), "{path}");
     }
 }
+
+#[test]
+fn check_refuses_another_identity() {
+    let (machine, args) = (MockNode::ready("3.11.17", "11"), upgrade_args("4.1.9", ""));
+    let script = |text: &str| with(args.clone(), "config-script", format!("cd $CONF_DIR; {text}"));
+    machine.write("tokens", "4");
+    let why =
+        "num_tokens is 16 according to cassandra.yaml, but 4 in the ring; set num_tokens to 4";
+    assert!(refusal(&machine, "check", &args).contains(why));
+    if can_isolate(&machine) {
+        assert_eq!(warnings(&machine, "check", &script("sed -i s/16/4/ cassandra.yaml")), "");
+        machine.write(YAML, "num_tokens: 4\nendpoint_snitch: GossipingPropertyFileSnitch\n");
+        machine.write("conf/cassandra-rackdc.properties", "dc=dc1\nrack=r1\n");
+        for (edit, why) in [
+            ("sed -i s/4/16/ cassandra.yaml", why),
+            ("echo 'cluster_name: b' >>cassandra.yaml", "cluster_name is b"),
+            ("sed -i s/r1/rack1/ cassandra-rackdc.properties", "set rack to r1"),
+        ] {
+            assert!(refusal(&machine, "check", &script(edit)).contains(why), "{edit}");
+        }
+    }
+}
+
+/// The last chance, for a script that couldn't be tried.
+#[test]
+fn new_release_is_not_started_with_another_identity() {
+    let machine = MockNode::on("3.11.17");
+    let args = upgrade_args("4.1.9", "sed -i s/16/256/ conf/cassandra.yaml");
+    let failure = machine.run("canary", &args).unwrap_err();
+    assert!(failure.code == "rolled-back" && failure.message.contains("num_tokens is 256"));
+    assert_eq!(machine.calls().matches("start").count(), 1);
+}
