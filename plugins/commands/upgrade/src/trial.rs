@@ -10,7 +10,7 @@ use crate::{
 };
 use quorate_lifecycle::{
     ScriptReport,
-    start_obstacles::{NodeIdentity, StartFacts},
+    start_obstacles::{NodeIdentity, ObstacleKind, StartFacts},
 };
 use quorate_sdk::{Failure, Node};
 
@@ -66,8 +66,13 @@ pub(crate) fn run(
     // The script prints the options of both releases, and the new one reads only its own.
     let as_upgraded = NodeIdentity { release: Some(record.to.clone()), ..identity.clone() };
     let facts = StartFacts { identity, ..StartFacts::from_report(&report.0, None, as_upgraded) };
+    let mut from_script = Vec::new();
     match report.last_value("yaml") {
-        Some(path) => found.extend(converted_yaml(node, record, &facts, path)?),
+        Some(path) => {
+            let (findings, changes) = converted_yaml(node, record, &facts, path)?;
+            found.extend(findings);
+            from_script = changes;
+        }
         None if installer.config_script.is_some() => {
             found.extend(unconverted_yaml(node, options, record, &facts)?);
         }
@@ -83,25 +88,35 @@ pub(crate) fn run(
             "cannot test --config-script, so startup problems are only warnings: {why}"
         ));
     }
-    let is_faithful = doubt.is_none() && !installer.may_change_configuration();
-    Ok(found.into_iter().map(|finding| finding.certain_if(is_faithful)).collect())
+    // The config script runs after the install, which therefore cannot undo its changes.
+    let judge = |finding: StartupFinding| {
+        let stays = !installer.may_change_configuration() || from_script.contains(&finding.text);
+        finding.certain_if(doubt.is_none() && stays)
+    };
+    Ok(found.into_iter().map(judge).collect())
 }
 
+/// Also returns the texts of those findings in which the script has changed the node's identity.
 fn converted_yaml(
     node: &Node<impl UpgradeHost>,
     record: &UpgradeRecord,
     facts: &StartFacts,
     path: &str,
-) -> Result<Vec<StartupFinding>, Failure> {
+) -> Result<(Vec<StartupFinding>, Vec<String>), Failure> {
     let old = yaml::read(node, record, &record.paths.yaml)?;
     let new = yaml::read(node, record, path);
-    match new.and_then(|new| yaml::findings(node, record, facts, (&old, &new))) {
+    let before = yaml::obstacles(facts, record, &old);
+    let mut changes =
+        Vec::from_iter(new.iter().flat_map(|new| yaml::obstacles(facts, record, new)));
+    changes.retain(|it| matches!(it.kind, ObstacleKind::Identity(_)) && !before.contains(it));
+    let found = match new.and_then(|new| yaml::findings(node, record, facts, (&old, &new))) {
         // After the install, the same failure would take the node back.
         Err(failure) if failure.code == "yaml" => {
-            Ok(vec![StartupFinding::certain(failure.because("after --config-script").message)])
+            vec![StartupFinding::certain(failure.because("after --config-script").message)]
         }
-        found => found,
-    }
+        found => found?,
+    };
+    Ok((found, changes.iter().map(ToString::to_string).collect()))
 }
 
 fn launch(

@@ -282,6 +282,9 @@ fn check_refuses_another_identity() {
         ] {
             assert!(refusal(&machine, "check", &script(edit)).contains(why), "{edit}");
         }
+        // An install script that touches the configuration runs before the config script.
+        let args = with(script("sed -i s/4/16/ cassandra.yaml"), "install-script", "mkdir -p conf");
+        assert!(refusal(&machine, "check", &args).contains(why));
     }
 }
 
