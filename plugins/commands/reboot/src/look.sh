@@ -7,7 +7,8 @@ if [ $# -gt 0 ]; then
   sudo)
     sudo=$1
     shift
-    "$sudo" -n -l "$@" >/dev/null 2>&1 || fail "sudo doesn't let $(id -un) run this without a password: $*"
+    why=$("$sudo" -n -l "$@" 2>&1 >/dev/null) ||
+      fail "sudo doesn't let $(id -un) run this without a password or a terminal: $*${why:+ ($why)}"
     ;;
   systemctl | reboot | shutdown)
     [ "$(id -u)" = 0 ] ||
