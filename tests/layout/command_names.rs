@@ -31,6 +31,7 @@ const ALLOWED: &[(&str, &str)] = &[
     // A hint that recommends the bundled `delete`.
     ("core/views/src/failure_advice.rs", "delete-machines"),
     // The same words with other meanings.
+    ("engine/src/node_condition/report.rs", "restore"),
     ("adapters/catalog/src/clusters/description_tables.rs", "name"),
     ("adapters/cql/src/system_table_queries.rs", "replication"),
     ("adapters/wasm/src/action_permissions/nodetool_arguments.rs", "snapshot"),

@@ -36,7 +36,7 @@ async fn restart_queries_nodetool_only_for_status_and_info() {
     env.run_job("restart", &["--cql-timeout", "30s"]).await.code(0);
     for words in (0..3).flat_map(|node| env.sim.nodetool_arguments(node)) {
         assert!(
-            ["status", "info", "drain", "disablebinary"].contains(&words[0].as_str()),
+            ["status", "info", "gossipinfo", "drain", "disablebinary"].contains(&words[0].as_str()),
             "{words:?}"
         );
     }

@@ -98,7 +98,7 @@ async fn restart_reports_each_node_and_state() {
     let job = told[0]["job"].as_str().unwrap();
     let rest = env.run_cli(&["continue", job, "--output", "json"]).await.code(0);
     let rest = events(&rest);
-    assert_eq!(rest[0]["event"], "taken-up");
+    assert_eq!(rest.iter().find(|it| it["event"] != "warning").unwrap()["event"], "taken-up");
     assert_eq!(rest.last().unwrap()["result"], "completed");
     let show = env.run_cli(&["show", job, "--output", "json"]).await.code(0);
     let show: Value = serde_json::from_str(&show.out).unwrap();

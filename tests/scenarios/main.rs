@@ -116,6 +116,7 @@ mod signals;
 mod snapshots;
 mod stalled_reader;
 mod stderr_noise;
+mod stops_and_starts;
 mod sudo;
 mod test_env;
 mod tls;

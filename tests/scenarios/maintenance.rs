@@ -78,9 +78,7 @@ async fn start_refuses_blocked_old_and_empty_nodes() {
     let file = env.sim.disk(2).home().join("conf/cassandra-env.sh");
     let block = "JVM_OPTS=\"$JVM_OPTS -Dcassandra.join_ring=false\" # quorate until-joined\n";
     fs::write(&file, fs::read_to_string(&file).unwrap() + block).unwrap();
-    let refused = env.run_job("node-start", &["--node", &blocked]).await.code(1);
-    let repair = format!("quorate repair --node {blocked}");
-    refused.assert_stdout(&repair).assert_stdout("finish the job that added them");
+    env.expect_line("node-start --node @2", 3, "an unfinished job has closed it").await;
 
     kill_days_ago(&env, 1, 40).await;
     let refused = env.run_job("node-start", &["--node", &old]).await.code(3);
@@ -91,7 +89,7 @@ async fn start_refuses_blocked_old_and_empty_nodes() {
     fs::remove_dir_all(env.sim.disk(2).home().join("data")).unwrap();
     env.run_job("node-start", &["--node", &blocked]).await.code(3).assert_stderr("no data files");
     fs::remove_file(env.sim.disk(2).yaml()).unwrap();
-    env.expect_line("node-start --node @2", 3, "cannot check that @2 still has its data").await;
+    env.expect_line("node-start --node @2", 3, "@2: cannot check that it still has its data").await;
     assert!(!env.sim.is_live(1) && !env.sim.is_live(2));
     env.shutdown().await;
 }
@@ -121,8 +119,7 @@ async fn node_that_starts_at_boot_still_counts_as_down() {
     env.expect_line("node-stop --node @1", 3, "up in dc1; @2 is in maintenance").await;
     let mut job = RunningCli::new(env.spawn_job("run", &["--command", "true"]));
     job.wait_for_line_with_all(&["waiting", "is in maintenance"]).await;
-    age_marks(&env);
-    env.expect_line("node-start --node @2", 0, "if it was down longer than the hint").await;
+    env.expect_line("node-start --node @2", 0, "its maintenance has ended").await;
     job.finish().await.code(0);
     env.shutdown().await;
 }
@@ -131,18 +128,6 @@ async fn node_that_starts_at_boot_still_counts_as_down() {
 fn lock_directory(env: &TestEnv, node: usize) -> PathBuf {
     let shared = env.sim.home(node).with_file_name("shared");
     fs::read_dir(shared).unwrap().next().unwrap().unwrap().path()
-}
-
-/// Dates the beginning of each mark decades back, by dropping the first digit of that time.
-fn age_marks(env: &TestEnv) {
-    let files = (0..3).flat_map(|node| fs::read_dir(lock_directory(env, node)).unwrap());
-    for file in Vec::from_iter(files.map(Result::unwrap)) {
-        let name = file.file_name().into_string().unwrap();
-        if let Some((head, content)) = name.rsplit_once(',').filter(|_| name.starts_with("mark,")) {
-            let older = file.path().with_file_name(format!("{head},{}", &content[1..]));
-            fs::rename(file.path(), older).unwrap();
-        }
-    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -44,14 +44,16 @@ async fn node_lacking_data_stays_out_until_repaired() {
     let fault = NodetoolFault::Refuses { command: "drain".into(), code: 2, stderr: "error".into() };
     env.sim.break_nodetool(lacking, Some(fault)).unwrap();
     let host = env.sim.nodes()[lacking].address.to_string();
-    env.run_job("restart", &["--host", &host])
+    env.run_job("restart", &["--host", &host]).await.code(3).assert_stderr("--no-gate serving");
+    env.run_job("restart", &["--host", &host, "--no-gate", "serving", "--force"])
         .await
         .code(1)
         .assert_stdout("started without clients");
     assert!(!env.sim.serves_clients(lacking));
 
     (0..3).for_each(|node| env.sim.break_nodetool(node, None).unwrap());
-    let restarted = env.run_job("restart", &["--host", &host]).await.code(1);
+    let restart = ["--host", &host, "--command", "service cassandra stop; service cassandra start"];
+    let restarted = env.run_job("run", &restart).await.code(1);
     restarted.assert_stdout(&format!("`quorate repair --node {host} --seed-host "));
     assert!(env.sim.is_live(lacking) && !env.sim.serves_clients(lacking));
     env.run_cli(&["continue", &job, "--retry-failed"]).await.code(0);

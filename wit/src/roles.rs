@@ -31,6 +31,12 @@ pub enum CommandRole {
     Repair,
     /// It judges the health of its nodes and changes nothing, so `--gate` can name it.
     HealthCheck,
+    /// A stage with `risks-data` gives its only node other data, so the host starts that node
+    /// although a data directory is empty.
+    ReplacesData,
+    /// It writes the files for the next start and judges them itself, so the host does not refuse a
+    /// stop for a fault in the present ones.
+    ChangesConfiguration,
 }
 
 /// The meaning of an argument to the host.

@@ -37,10 +37,22 @@ pub(crate) fn script_query(script: &str, arguments: &[&str], timeout: Duration) 
     Query { argv, timeout, max_output_bytes: 2 << 20, private_files: Vec::new() }
 }
 
+/// The places in which a stopped Cassandra is searched for.
+#[derive(Clone, Copy)]
+pub(crate) enum Search {
+    /// Those that commands search.
+    Node,
+    /// Also the installation of the login's nodetool. That may be a mere client, so a file that it
+    /// lacks proves nothing.
+    AlsoNodetool,
+}
+
 /// The files of a node's Cassandra, as far as they are known.
 pub(crate) struct Installation {
     /// `None` if no cassandra.yaml was found.
     pub(crate) paths: Option<Paths>,
+    /// The text of cassandra.yaml, without most comments.
+    pub(crate) text: Option<String>,
     /// The settings, or the reason why they cannot be read.
     pub(crate) yaml: Result<Yaml, String>,
 }
@@ -50,32 +62,24 @@ impl Installation {
     pub(crate) async fn read(
         shell: &impl NodeShell,
         conf_dir: &str,
+        search: Search,
     ) -> Result<Self, TransportError> {
-        Self::search(shell, conf_dir, "").await
-    }
-
-    /// Like [`Self::read`], and also tries the installation of the login's nodetool. That may be a
-    /// mere client, so a file that it lacks proves nothing.
-    pub(crate) async fn read_for_logs(
-        shell: &impl NodeShell,
-        conf_dir: &str,
-    ) -> Result<Self, TransportError> {
-        Self::search(shell, conf_dir, "nodetool_path=$(command -v nodetool)\n").await
-    }
-
-    async fn search(
-        shell: &impl NodeShell,
-        conf_dir: &str,
-        prelude: &str,
-    ) -> Result<Self, TransportError> {
-        let script =
-            [prelude, "look() (\n", Paths::SCRIPT, ")\n", include_str!("installation/read.sh")];
-        let query = script_query(&script.concat(), &[conf_dir], Duration::from_secs(30));
+        let script = Self::functions(search) + "print_installation \"$1\"";
+        let query = script_query(&script, &[conf_dir], Duration::from_secs(30));
         Ok(Self::parse(&String::from_utf8_lossy(&shell.query(query).await?.stdout)))
     }
 
+    /// Returns the shell code of `print_installation`, whose output [`Self::parse`] reads.
+    pub(crate) fn functions(search: Search) -> String {
+        let prelude = match search {
+            Search::Node => "",
+            Search::AlsoNodetool => "nodetool_path=$(command -v nodetool)\n",
+        };
+        [prelude, "look() (\n", Paths::SCRIPT, ")\n", include_str!("installation/read.sh")].concat()
+    }
+
     /// Ignores what the node's shell prints around the answer, and a yaml that is cut off.
-    fn parse(output: &str) -> Self {
+    pub(crate) fn parse(output: &str) -> Self {
         let (_, answer) = output.split_once("\nquorate-paths\n").unwrap_or_default();
         let (head, rest) = answer.split_once("\nquorate-yaml\n").unwrap_or_default();
         let is_storage_unknown = head.ends_with("\nquorate-unknown-storage");
@@ -83,12 +87,14 @@ impl Installation {
             storage_dir: paths.storage_dir.filter(|_| !is_storage_unknown),
             ..paths
         });
-        let yaml = match rest.rsplit_once("\nquorate-end\n") {
-            Some((text, _)) => Yaml::parse(&text.replace("\r\n", "\n").replace('\r', "\n"))
+        let text = rest.rsplit_once("\nquorate-end\n");
+        let text = text.map(|(text, _)| text.replace("\r\n", "\n").replace('\r', "\n"));
+        let yaml = match &text {
+            Some(text) => Yaml::parse(text)
                 .map_err(|refusal| format!("cannot parse cassandra.yaml: {refusal}")),
             None => Err("cannot read cassandra.yaml; check conf-dir and sudo".into()),
         };
-        Self { paths, yaml }
+        Self { paths, text, yaml }
     }
 
     /// Returns a single value. `None` means that it is unset or cannot be read.
@@ -127,6 +133,17 @@ pub(crate) mod tests {
         }
     }
 
+    pub(crate) fn create(path: &Path, text: &str) {
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// Writes the yaml, and returns its directory.
+    pub(crate) fn configure(root: &Path, yaml: &str) -> String {
+        create(&root.join("conf/cassandra.yaml"), yaml);
+        format!("{}/conf", root.display())
+    }
+
     pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
         tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
     }
@@ -140,7 +157,8 @@ pub(crate) mod tests {
         let main_class = "org.apache.cassandra.service.CassandraDaemon";
         let words = format!("java\0-Dcassandra.config=file://{}/own.yaml\0", root.display());
         fs::write(root.join("7/cmdline"), words + main_class).unwrap();
-        let installation = block_on(Installation::read(&LocalShell(root), "")).unwrap();
+        let installation =
+            block_on(Installation::read(&LocalShell(root), "", Search::Node)).unwrap();
         assert_eq!(installation.setting("num_tokens"), Some("4"));
     }
 

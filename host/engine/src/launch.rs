@@ -165,12 +165,12 @@ pub(crate) async fn run_preflight(
         down: None,
         needs_nodetool: *needs_nodetool,
     };
-    let (terms, targets) = (request.lease_settings(), created.targets.clone());
+    let terms = request.lease_settings();
     // A job that is not created yet has no lease.
     let own = created.nonce.unwrap_or(Nonce(0));
-    let (preempted, warnings) = tokio::join!(
+    let (preempted, found) = tokio::join!(
         terms.check_holders(session, logins, (created, own), None, topology, hosts),
-        context.check_new_job(created, &created.policy, targets)
+        context.check_new_job(created)
     );
     session.caller.handover.set_lease(&terms.options);
     prepared.preempted = match preempted {
@@ -181,10 +181,15 @@ pub(crate) async fn run_preflight(
         }
         preempted => preempted?,
     };
-    prepared.warnings.extend(warnings?);
+    let found = found?;
+    prepared.warnings.extend(found.warnings);
     prepared.warnings.extend(unchecked_joins::check(session, created, &context).await?);
-    let next_steps = Box::pin(context.check_returning_nodes(created)).await?;
-    crate::maintenance::add_next_steps(&mut prepared.created, next_steps);
+    prepared
+        .warnings
+        .extend(Box::pin(crate::preflight::new_mark::check(session, created, &context)).await?);
+    if created.command.roles().has(quorate_contract::CommandRole::EndsMaintenance) {
+        crate::maintenance::add_next_steps(&mut prepared.created, found.repairs);
+    }
     Ok(())
 }
 
@@ -392,6 +397,7 @@ impl ClusterLauncher<'_> {
             checks: CheckRunner::new(self.session, self.request.checks.clone(), self.access),
             secrets: self.secrets.values(),
             uploads: self.request.uploads.clone(),
+            continued: None,
         }
     }
 }

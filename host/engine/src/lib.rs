@@ -21,6 +21,7 @@ mod installation;
 mod launch;
 mod machines;
 mod maintenance;
+mod node_condition;
 mod plugins;
 mod preflight;
 mod prepare;

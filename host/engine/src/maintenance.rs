@@ -1,12 +1,12 @@
 //! Reads a cluster's maintenance marks, and refuses a new job that they rule out.
 use crate::{
-    EngineError,
-    preflight::{lease_check::shared_directory, measure_downtime::DEFAULT_HINT_WINDOW},
+    EngineError, access::open_adapters::ClusterAccess, installation::RemoteShell,
+    node_condition::Reading, preflight::lease_check::shared_directory,
     prepare::launch_request::LaunchRequest,
 };
 use quorate_contract::{ArgumentRole, CommandRole, ResultNote};
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
-use quorate_ports::LoginTransport;
+use quorate_ports::{ClusterErrorKind, LoginTransport};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{MarkError, MarkStore};
 use quorate_schedule::MaintenanceMark;
@@ -35,10 +35,31 @@ pub(crate) async fn read_marks(
     MarkStore::of_ring(logins.clone(), directory, topology, hosts).read_members(topology).await
 }
 
+/// Sets those of `nodes` down that have died so recently that the ring still shows them as up.
+pub(crate) async fn note_stopped(
+    access: &ClusterAccess,
+    topology: &mut Topology,
+    nodes: Vec<(NodeId, &NodeHost)>,
+) {
+    for (node, host) in nodes {
+        if topology.node(node).status.liveness != Liveness::Up {
+            continue;
+        }
+        let own = access.cluster.poll_own_state(host).await;
+        if !own.is_err_and(|error| error.kind == ClusterErrorKind::Stopped) {
+            continue;
+        }
+        // A wrong JMX port refuses connections too.
+        let read = Reading::default().run(&RemoteShell(&*access.logins, host)).await;
+        if read.is_ok_and(|condition| condition.has_process == Some(false)) {
+            topology.nodes[node.index()].status.liveness = Liveness::Down;
+        }
+    }
+}
+
 /// The nodes that a new job finds in maintenance.
 #[derive(Default)]
 pub(crate) struct MarkedNodes {
-    marks: BTreeMap<NodeId, MaintenanceMark>,
     /// A description of each mark, with the command that ends it.
     lines: BTreeMap<NodeId, String>,
     /// The reason why the marks are unknown.
@@ -65,33 +86,15 @@ impl MarkedNodes {
             return found;
         }
         match read_marks(logins, spec.login.lease_dir.as_deref(), topology, hosts).await {
-            Ok(marks) => found.marks = marks,
+            Ok(marks) => {
+                let line = |(node, mark): (NodeId, MaintenanceMark)| {
+                    (node, maintenance_line(&hosts[node.index()].key.0, &mark, now))
+                };
+                found.lines = marks.into_iter().map(line).collect();
+            }
             Err(why) => found.error = Some(why),
         }
-        for (node, mark) in &found.marks {
-            found.lines.insert(*node, maintenance_line(&hosts[node.index()].key.0, mark, now));
-        }
         found
-    }
-
-    /// Names the repair for a node that is up again, and whose long maintenance the job ends. Its
-    /// files no longer show for how long it was down.
-    pub(crate) fn note_long_maintenance(&self, job: &mut JobDefinition, now: u64) {
-        if !job.command.roles().has(CommandRole::EndsMaintenance) {
-            return;
-        }
-        let is_long =
-            |mark: &MaintenanceMark| now.saturating_sub(mark.since) / 1000 > DEFAULT_HINT_WINDOW;
-        let up = &job.targets - &down_nodes(&job.topology);
-        let steps =
-            up.iter().filter(|node| self.marks.get(node).is_some_and(is_long)).map(|node| {
-                let key = &job.hosts[node.index()].key;
-                format!(
-                    "run `quorate repair --node {key}` if it was down longer than the hint window"
-                )
-            });
-        let steps = steps.collect();
-        add_next_steps(job, steps);
     }
 
     /// Adds the marks to a refusal, which a down node may have caused.

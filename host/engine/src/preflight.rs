@@ -1,17 +1,18 @@
 //! Checks a job's nodes, after `prepare` and before `execute`. An issue that would break the job
 //! refuses it; the others become warnings.
-mod gc_grace_refusal;
+pub(crate) mod check_conditions;
 pub(crate) mod lease_check;
-pub(crate) mod measure_downtime;
+pub(crate) mod new_mark;
 pub(crate) mod open_file_limit;
 mod purge_clock;
-mod returning_nodes;
 pub(crate) mod unchecked_joins;
 
 use crate::{
     Caller, EngineError, SystemClock,
-    access::stored_spec::stored_spec,
-    preflight::{lease_check::shared_directory, open_file_limit::prepare_connections},
+    preflight::{
+        check_conditions::ConditionChecks, lease_check::shared_directory,
+        open_file_limit::prepare_connections,
+    },
 };
 use quorate_contract::CommandRole;
 use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
@@ -19,7 +20,7 @@ use quorate_ports::{Clock, Cluster, LoginTransport, NodeKey};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{PreflightOptions, run_preflight, try_nodetool};
 use quorate_schedule::{
-    Impact, Policy, PreflightIssue, PreflightReport, ServiceIssueKind, preflight_issues,
+    Impact, PreflightIssue, PreflightReport, ServiceIssueKind, preflight_issues,
 };
 use quorate_views::issue_line;
 use std::{
@@ -43,27 +44,19 @@ fn local_boot_id() -> Option<String> {
 }
 
 /// The checks that depend on what is left of a job.
-pub(crate) struct PreflightChecks {
-    /// A stage is left that takes nodes down, and so may stop and start them.
-    pub(crate) restarts: bool,
-    /// `--allow-long-down`.
-    pub(crate) allow_long_down: bool,
+pub(crate) struct PreflightChecks<'a> {
+    pub(crate) conditions: ConditionChecks<'a>,
     /// Nodes that run even if they are down and the job has `--ignore-down-nodes`.
     pub(crate) never_skipped: BTreeSet<NodeId>,
+    /// Nodes in the middle of their commands. Each of their steps has its own check.
+    pub(crate) interrupted: BTreeSet<NodeId>,
 }
 
-/// Returns `true` if the job has a service command and `--impact` is below `down`. That flag
-/// changes the scheduling, but the command still starts nodes.
-pub(crate) fn hides_restarts(created: &JobDefinition) -> Result<bool, EngineError> {
-    let impact = stored_spec(created)?.and_then(|spec| spec.impact);
-    let service = created.service();
-    Ok(impact.is_some_and(|impact| impact != Impact::Down)
-        && service.is_some_and(|service| service.contains("{verb}")))
-}
-
-/// Returns `true` if the job was started with `--allow-long-down`.
-pub(crate) fn allows_long_down(created: &JobDefinition) -> Result<bool, EngineError> {
-    Ok(stored_spec(created)?.is_some_and(|spec| spec.order.allow_long_down))
+/// The result of a preflight that lets the job go on.
+pub(crate) struct PreflightFindings {
+    pub(crate) warnings: Vec<String>,
+    /// The repairs that its nodes need once they are up.
+    pub(crate) repairs: Vec<String>,
 }
 
 /// The cluster and the adapters that a preflight works with.
@@ -93,7 +86,7 @@ impl PreflightContext<'_> {
         self.hosts.iter().map(|host| host.key.clone()).collect()
     }
 
-    fn down(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn down(&self) -> BTreeSet<NodeId> {
         if let Some(down) = &self.down {
             return down.clone();
         }
@@ -129,28 +122,33 @@ impl PreflightContext<'_> {
         Ok(PreflightReport { nodes, down: self.down(), job: None, local_boot_id: None })
     }
 
-    /// Checks the targets of a new job. Returns warnings.
+    /// Checks the targets of a new job.
     ///
     /// # Errors
     /// Some of them can't take the job: each is named, with the fix.
     pub(crate) async fn check_new_job(
         &self,
         created: &JobDefinition,
-        policy: &Policy,
-        nodes: BTreeSet<NodeId>,
-    ) -> Result<Vec<String>, EngineError> {
-        let restarts = policy.impact == Impact::Down;
-        let allow_long_down = allows_long_down(created)?;
-        let checks = PreflightChecks { restarts, allow_long_down, never_skipped: BTreeSet::new() };
+    ) -> Result<PreflightFindings, EngineError> {
+        let conditions = ConditionChecks {
+            restarts: created.policy.impact == Impact::Down,
+            allows_long_down: false,
+            own_stops: None,
+        };
+        let (never_skipped, interrupted) = Default::default();
+        let checks = PreflightChecks { conditions, never_skipped, interrupted };
         // Only a new job takes the command's flags. `continue` has its own `--service`.
         let roles = created.command.roles();
-        match self.check_nodes(created, nodes, checks).await {
-            Ok(warnings) => Ok(warnings.iter().map(|text| roles.with_own_flags(text)).collect()),
+        match self.check_nodes(created, created.targets.clone(), checks).await {
+            Ok(mut found) => {
+                found.warnings.iter_mut().for_each(|text| *text = roles.with_own_flags(text));
+                Ok(found)
+            }
             Err(error) => Err(error.with_own_flags(&roles)),
         }
     }
 
-    /// Checks the nodes that a job will still touch. Returns warnings.
+    /// Checks the nodes that a job will still touch.
     ///
     /// # Errors
     /// Some of them can't take the job: each is named, with the fix.
@@ -158,8 +156,9 @@ impl PreflightContext<'_> {
         &self,
         created: &JobDefinition,
         mut nodes: BTreeSet<NodeId>,
-        PreflightChecks { restarts, allow_long_down, mut never_skipped }: PreflightChecks,
-    ) -> Result<Vec<String>, EngineError> {
+        PreflightChecks { conditions, mut never_skipped, interrupted }: PreflightChecks<'_>,
+    ) -> Result<PreflightFindings, EngineError> {
+        let restarts = conditions.restarts;
         // A new host may lack nodetool, and a dead node may be gone or start without its data.
         let down = self.down();
         let is_left_to_command = |node: &NodeId| {
@@ -207,11 +206,10 @@ impl PreflightContext<'_> {
             let probes = report.nodes.iter().filter_map(|checked| checked.probe.as_ref().ok());
             purge_clock::check(probes.filter_map(|probe| probe.clock_skew), offset_ms)?;
         }
-        if restarts || hides_restarts(created)? {
-            nodes.extend(never_skipped);
-            warnings.extend(self.check_downtime(created, &nodes, allow_long_down).await?);
-        }
-        Ok(warnings)
+        let nodes = &(&nodes | &never_skipped) - &interrupted;
+        let found = Box::pin(self.check_conditions(created, &nodes, &conditions)).await;
+        warnings.extend(found.warnings()?);
+        Ok(PreflightFindings { warnings, repairs: found.repairs() })
     }
 
     /// Returns a few nodes that are up. Targets come first, because their runs reuse the check.
@@ -320,6 +318,7 @@ mod tests {
     use super::*;
     use quorate_fixtures::{ClusterFixture, created_record};
     use quorate_journal::StoredSpec;
+    use quorate_schedule::Policy;
     use quorate_spec::{Spec, Targets};
 
     #[test]
@@ -336,7 +335,8 @@ mod tests {
             let spec = Spec { impact, ..Spec::new("restart", Targets::default()) };
             job.spec = Some(StoredSpec::Known(Box::new(spec)));
             job.command.arguments.extend(service.map(|line| ("service".into(), line.into())));
-            assert_eq!(hides_restarts(&job).unwrap(), expected, "{impact:?} {service:?}");
+            let steps = job.first_steps(&job.targets, &job.targets, false);
+            assert_eq!(!steps.is_empty(), expected, "{impact:?} {service:?}");
         }
     }
 }

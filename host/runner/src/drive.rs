@@ -25,7 +25,7 @@ use crate::{
     action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{
-        CleanupTasks, DriverMessage, JobRepairs, PeerTargets, UnsettledActions,
+        CleanupTasks, DriverMessage, JobRepairs, OwnStops, PeerTargets, UnsettledActions,
         login_slot::LoginSlots, token_ranges::PrimaryRanges,
     },
     journal_writer::RunnerJournal,
@@ -62,7 +62,7 @@ use tokio::{
 };
 
 pub use dependencies::RunnerDeps;
-pub use lease_renewal::LeaseConfig;
+pub use lease_renewal::{LeaseConfig, possible_fence_ids};
 pub use other_job_actions::FenceConfig;
 
 /// How long the end of a job waits for the removal of outputs on nodes.
@@ -110,7 +110,16 @@ pub async fn drive(
     let repairs = Arc::new(JobRepairs::new(&view, &mut recovery));
     let topology_read_at = (!view.job.has_ever_run()).then_some(view.created_at);
     let JobView {
-        definition, roster, job, blobs, unsettled, diverged, copy_nonce, results, ..
+        definition,
+        roster,
+        job,
+        blobs,
+        unsettled,
+        diverged,
+        copy_nonce,
+        results,
+        own_stops,
+        ..
     } = view;
     let (messages, inbox) = mpsc::unbounded_channel();
     let (store, clock) = (deps.store.clone(), deps.clock.clone());
@@ -178,6 +187,7 @@ pub async fn drive(
             .into_iter()
             .map(|(node, views)| (node, unsettled_actions(views)))
             .collect(),
+        own_stops: Arc::new(OwnStops::new(own_stops)),
         published_holds: Vec::new(),
         cleanup_tasks: CleanupTasks::default(),
         stop: stop.clone(),
@@ -244,6 +254,7 @@ struct Driver {
     results: job_results::JobResults,
     /// Per node, the actions that one run leaves to the next.
     unsettled: BTreeMap<NodeId, Arc<UnsettledActions>>,
+    own_stops: Arc<OwnStops>,
     published_holds: Vec<(NodeId, HoldReason)>,
     cleanup_tasks: CleanupTasks,
     stop: watch::Receiver<StopRequest>,

@@ -6,6 +6,7 @@
 //! - `action_runner` journals an action, sends it at most once, and journals its end.
 //! - `action_builder` makes an action of the component's request.
 //! - `action_admission` decides whether an action may be sent; `outage_hold` waits until then.
+//! - `step_checks` refuses a stop or a start that the node's condition rules out.
 //! - `unsettled_actions` and `terminate_actions` track and terminate actions that may still run.
 //! - `wait_conditions` waits for conditions, and reads fresh facts of a node.
 //! - `claim_calls` answers calls for token ranges, claims on replicas and tunables.
@@ -44,7 +45,9 @@ mod peer_gossip;
 mod reboot_wait;
 mod repair_calls;
 mod run_config;
+mod service_steps;
 mod state;
+mod step_checks;
 mod terminate_actions;
 pub(crate) mod token_ranges;
 mod unsettled_actions;
@@ -59,6 +62,8 @@ pub(crate) use peer_calls::PeerTargets;
 pub(crate) use repair_calls::JobRepairs;
 pub(crate) use run_config::NodeRunConfig;
 pub(crate) use state::RunState;
+pub use step_checks::CheckConfig;
+pub(crate) use step_checks::{CheckedRun, LOCK_TRUST_MS, OwnStops};
 pub(crate) use unsettled_actions::UnsettledActions;
 
 use crate::{
@@ -88,6 +93,7 @@ use quorate_ring::NodeId;
 use repair_calls::RepairCalls;
 use serde_json::Value;
 use std::sync::{Arc, Mutex};
+use step_checks::StepChecks;
 use terminate_actions::ActionTerminator;
 use wait_conditions::ConditionWaiter;
 
@@ -110,6 +116,8 @@ pub(crate) struct JobResources {
     pub(crate) statements: Option<Arc<dyn CqlStatements>>,
     pub(crate) forgets: CleanupTasks,
     pub(crate) handed_on: Arc<UnsettledActions>,
+    /// `None` if no check applies to the run's stops and starts.
+    pub(crate) checked_run: Option<CheckedRun>,
 }
 
 /// The live calls of one run. Dropping it ends the run's claim on replicas.
@@ -170,6 +178,7 @@ impl NodeCalls {
             machines,
             forgets,
             handed_on,
+            checked_run,
         } = job;
         let (state, access, settings) =
             (access.state.clone(), Arc::new(access), Arc::new(settings));
@@ -221,6 +230,8 @@ impl NodeCalls {
             log: log.clone(),
             builder,
             admission,
+            checks: checked_run
+                .map(|run| StepChecks::new(run, access.clone(), link.clone(), log.clone())),
             terminator,
             claims: claims.clone(),
             handed_on,

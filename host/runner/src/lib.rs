@@ -35,8 +35,8 @@ pub use action_io::secret_values::SecretValues;
 pub use action_io::upload_content::Uploads;
 pub use discover::{DiscoverError, Discovery, cross_check, discover};
 pub use drive::strategy_input::{proposal_groups, strategy_view};
-pub use drive::{FenceConfig, LeaseConfig, RunnerDeps, RunnerError, drive};
-pub use host_calls::token_ranges::PrimaryRanges;
+pub use drive::{FenceConfig, LeaseConfig, RunnerDeps, RunnerError, drive, possible_fence_ids};
+pub use host_calls::{CheckConfig, token_ranges::PrimaryRanges};
 pub use journal_writer::RunnerEvent;
 pub use locate::gossip_addresses::{
     GossipAddresses, LocateError, read_gossip_addresses, verify_hosts,

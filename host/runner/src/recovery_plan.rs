@@ -134,9 +134,12 @@ impl RecoveryPlan {
     }
 }
 
-/// Returns `true` if a stage or the last evaluation of the health checks is still to come.
+/// Returns `true` if a stage, the last evaluation of the health checks or the last poll is still to
+/// come.
 fn has_later_work(view: &JobView) -> bool {
-    view.job.has_pending_stage() || view.job.awaits_only_checks()
+    view.job.has_pending_stage()
+        || view.job.awaits_only_checks()
+        || view.job.awaits_poll_of_restarted_nodes()
 }
 
 fn journalled_repairs(records: &[JournalEntry]) -> Vec<RepairedRanges> {

@@ -15,8 +15,8 @@ use quorate_contract::{
 use quorate_journal::{CallAnswer, CallRequest, JobCall, JobValues, PastCall, RunHistory};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BoxFuture, CallError, CqlCall, FileCall, FileResponse, HostCalls,
-    JmxAnswer, JmxCall, JmxOperation, JmxRequest, LogLevel, PeerRead, PeerScript, ProgressCount,
-    Secret,
+    JmxAnswer, JmxCall, JmxOperation, JmxRequest, LogLevel, Outcome, PeerRead, PeerScript,
+    ProgressCount, Secret,
 };
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -78,6 +78,14 @@ impl Replay {
     /// Returns the run's login slot.
     pub(crate) fn login_slot(&self) -> &LoginSlot {
         &self.calls.access.login_slot
+    }
+
+    /// Returns the command's outcome, unless the node's condition contradicts it.
+    pub(crate) async fn check_outcome(&self, outcome: Outcome) -> Outcome {
+        match &self.calls.actions.checks {
+            Some(checks) => Box::pin(checks.after_command(outcome)).await,
+            None => outcome,
+        }
     }
 
     /// Ends the run. A replay that left out a journalled call diverges here.

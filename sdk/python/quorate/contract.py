@@ -572,6 +572,12 @@ CommandRole = Literal[
     "repair",
     # It judges the health of its nodes and changes nothing, so `--gate` can name it.
     "health-check",
+    # A stage with `risks-data` gives its only node other data, so the host starts that node
+    # although a data directory is empty.
+    "replaces-data",
+    # It writes the files for the next start and judges them itself, so the host does not refuse
+    # a stop for a fault in the present ones.
+    "changes-configuration",
 ]
 
 # A condition of the current node that `cluster.wait` can wait for.

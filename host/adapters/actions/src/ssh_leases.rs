@@ -80,7 +80,11 @@ impl Leases for SshTransport {
                 self.nodes.connections.evict(connection, &node.host).await;
             }
             let output = output.map_err(at_host(node))?;
-            Ok(KnownWork { actions: running(&output), marks: remote::parse_marks(output.lines()) })
+            Ok(KnownWork {
+                actions: running(&output),
+                locks: identities(&output, "locked "),
+                marks: remote::parse_marks(output.lines()),
+            })
         })
     }
 
@@ -149,11 +153,11 @@ pub(crate) fn parse_survey(output: &str) -> LeaseSurvey {
         marks.extend(entries.into_iter().map(|entry| (parent.map(one_line), entry)));
     }
     let warnings = lines.iter().filter_map(|line| line.strip_prefix("warning ")).map(one_line);
-    LeaseSurvey { holders: holders(output), marks, warnings: warnings.collect() }
+    LeaseSurvey { holders: identities(output, "lease "), marks, warnings: warnings.collect() }
 }
 
-fn holders(output: &str) -> Vec<LeaseIdentity> {
-    let entries = output.lines().filter_map(|line| line.strip_prefix("lease "));
+fn identities(output: &str, prefix: &str) -> Vec<LeaseIdentity> {
+    let entries = output.lines().filter_map(|line| line.strip_prefix(prefix));
     entries.filter_map(remote::parse_entry).collect()
 }
 
@@ -193,11 +197,11 @@ mod tests {
     #[test]
     fn entry_names_run_and_preempted_holder() {
         let entry = ENTRY.replace("700,-,-,-", "700,0,3,00000000000000cd.2");
-        let output = holders(&format!("lease {entry}\nlooked\n"));
+        let output = identities(&format!("lease {entry}\nlooked\n"), "lease ");
         let robbed = PreemptedHolder { nonce: Nonce(0xcd), run: 2, is_gone: false, lent: None };
         assert_eq!((output[0].run, output[0].preempted), (3, Some(robbed)));
         // A malformed field must not hide the holder.
         let odd = ENTRY.replace("1700", "x");
-        assert_eq!(holders(&format!("lease {odd}\nlooked\n")).len(), 1);
+        assert_eq!(identities(&format!("lease {odd}\nlooked\n"), "lease ").len(), 1);
     }
 }

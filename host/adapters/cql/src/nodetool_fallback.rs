@@ -330,6 +330,13 @@ impl Cluster for CqlFirstCluster {
         self.nodetool.loads(observer)
     }
 
+    fn generations<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        self.nodetool.generations(observer)
+    }
+
     fn net_stats<'a>(
         &'a self,
         node: &'a NodeHost,

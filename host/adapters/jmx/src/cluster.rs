@@ -154,6 +154,14 @@ impl Cluster for JmxFirstCluster {
         self.read(node, by_jmx, move || self.nodetool().loads(node))
     }
 
+    fn generations<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, Vec<(Address, u64)>> {
+        let by_jmx = |beans: Beans| async move {
+            let gossip = schema::gossip(&beans).await?;
+            Ok(gossip.into_iter().map(|(address, state)| (address, state.generation)).collect())
+        };
+        self.read(node, by_jmx, move || self.nodetool().generations(node))
+    }
+
     fn schema_versions<'a>(&'a self, node: &'a NodeHost) -> ClusterFuture<'a, SchemaReport> {
         let by_jmx = |beans: Beans| async move { Ok(schema::read(&beans).await?.0) };
         self.read(node, by_jmx, move || self.nodetool().schema_versions(node))

@@ -261,6 +261,16 @@ impl Cluster for Nodetool {
         })
     }
 
+    fn generations<'a>(
+        &'a self,
+        observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        Box::pin(async move {
+            let gossip = self.query(observer, &["gossipinfo"], parse::gossipinfo).await?;
+            Ok(gossip.into_iter().map(|(address, state)| (address, state.generation)).collect())
+        })
+    }
+
     fn net_stats<'a>(
         &'a self,
         node: &'a NodeHost,

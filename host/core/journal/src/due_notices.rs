@@ -211,6 +211,11 @@ impl NoticeState {
                 self.held.free(*node);
                 self.add_failure(*node, at);
             }
+            Transition::AfterRestart { node, state } => {
+                if state.failure().is_some() {
+                    self.add_failure(*node, at);
+                }
+            }
             Transition::Started { node, .. }
             | Transition::Requeued { node }
             | Transition::Retried { node }

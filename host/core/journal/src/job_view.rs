@@ -7,7 +7,8 @@ use crate::{
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    IllegalTransition, Job, JobError, MachineEvent, NodeKey, NodePhase, NodeRun, Transition,
+    BeforeStop, IllegalTransition, Job, JobError, MachineEvent, NodeKey, NodePhase, NodeRun,
+    Transition,
 };
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -41,6 +42,8 @@ pub struct JobView {
     /// Per node, the actions of any attempt that are unfinished or lost. A lost action is settled
     /// by a later try of the same call that ran to its end.
     pub unsettled: BTreeMap<NodeId, Vec<Arc<ActionView>>>,
+    /// The nodes that the job has stopped and not confirmed since, as they were before.
+    pub own_stops: BTreeMap<NodeId, BeforeStop>,
     /// Nodes whose command cannot continue, because its replay made a different call.
     pub diverged: BTreeSet<NodeId>,
     /// Digests of the long values that the journal holds.
@@ -152,6 +155,7 @@ impl JobView {
             job,
             actions: BTreeMap::new(),
             unsettled: BTreeMap::new(),
+            own_stops: BTreeMap::new(),
             diverged: BTreeSet::new(),
             blobs: BTreeSet::new(),
             progress: BTreeMap::new(),
@@ -210,6 +214,8 @@ impl JobView {
                 });
                 self.unsettled.entry(*node).or_default().push(view.clone());
                 self.actions.insert(*node, view);
+                let stop = details.as_ref().and_then(|details| details.before_stop.clone());
+                self.own_stops.extend(stop.map(|stop| (*node, stop)));
             }
             Record::Claimed { action, node } => {
                 let open = self.unsettled.get_mut(node).into_iter().flatten();
@@ -320,6 +326,9 @@ impl JobView {
             self.progress_texts.remove(node);
             self.progress_counts.remove(node);
             self.diverged.remove(node);
+        }
+        if let Some(node) = self.job.returned_node(transition) {
+            self.own_stops.remove(&node);
         }
         if let Transition::Machine { event: MachineEvent::Created(_), .. } = transition {
             self.roster.add_new_addresses(self.job.topology().clone());

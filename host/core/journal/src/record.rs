@@ -7,13 +7,13 @@ use quorate_contract::{
     ArgumentRole, BackupReport, NodeFacts, RepairedRanges, ResultNote, RunResult,
 };
 use quorate_ring::{Address, NodeId, Topology};
-use quorate_schedule::{JobId, NodeKey, Policy, Transition};
+use quorate_schedule::{BeforeStop, JobId, NodeKey, Policy, Transition};
 use quorate_spec::{ClusterSelection, CommandRoles, ExecutionSite, NotifySettings, Spec};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the records that this crate writes.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// The oldest format that this crate reads. It journals only the actions of a run, so its runs
 /// cannot be replayed.
@@ -314,6 +314,9 @@ pub struct ActionDetails {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(rename = "goes-down")]
     pub takes_node_down: bool,
+    /// The node before the job's first stop of it, which this action begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before_stop: Option<BeforeStop>,
 }
 
 /// The level of a line.

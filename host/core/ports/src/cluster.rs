@@ -71,6 +71,14 @@ pub trait Cluster: Send + Sync {
         observer: &'a NodeHost,
     ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>>;
 
+    /// Returns the generation of each node in the gossip of `observer`, as far as it is reported.
+    fn generations<'a>(
+        &'a self,
+        _observer: &'a NodeHost,
+    ) -> BoxFuture<'a, Result<Vec<(Address, u64)>, ClusterError>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Returns the state that a node reports about itself.
     fn own_state<'a>(&'a self, node: &'a NodeHost)
     -> BoxFuture<'a, Result<OwnState, ClusterError>>;

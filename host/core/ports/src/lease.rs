@@ -36,6 +36,8 @@ impl Lease {
 pub struct KnownWork {
     /// The fenced actions that run on the node.
     pub actions: Vec<RunningAction>,
+    /// The jobs that have the node's lock between two actions.
+    pub locks: Vec<LeaseIdentity>,
     /// The maintenance marks that the node stores. They come along to save a request.
     pub marks: Vec<MarkEntry>,
 }

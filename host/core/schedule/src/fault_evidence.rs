@@ -97,6 +97,8 @@ pub struct MachineFacts {
     pub has_data: Option<bool>,
     /// A data directory has no SSTable, or the commit log's directory has no segment.
     pub lacks_a_directory: bool,
+    /// An unfinished job limits the node's starts.
+    pub is_blocked: bool,
     /// The fullest file system of the data and the commit log.
     pub disk: Option<FreeSpace>,
     /// The memory.

@@ -220,7 +220,8 @@ impl Job {
     pub fn failed_nodes(&self) -> BTreeSet<NodeId> {
         let earlier = self.state.stages.iter().rev().skip(1).flat_map(|run| &run.nodes);
         let earlier = earlier.filter(|(_, phase)| **phase == NodePhase::Failed).map(|(id, _)| *id);
-        earlier.chain(self.in_phase(NodePhase::Failed)).collect()
+        let after_restart = self.failures_after_restart().map(|(node, _)| node);
+        earlier.chain(self.in_phase(NodePhase::Failed)).chain(after_restart).collect()
     }
 
     /// Applies a journalled transition. Views and later runs of the job rebuild its state this way.

@@ -25,6 +25,8 @@ mod lease_state;
 mod liveness_state;
 mod machine;
 mod maintenance;
+mod node_checks;
+mod node_condition;
 mod node_statuses;
 mod out_cause;
 mod outcome;
@@ -33,6 +35,8 @@ mod policy;
 mod preflight_facts;
 mod preflight_issues;
 mod quick_polls;
+mod restart_state;
+mod restarted_nodes;
 mod ring_change;
 mod round;
 mod round_request;
@@ -75,6 +79,13 @@ pub use lease_state::{
 pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};
 pub use maintenance::{MaintenanceMark, MarkEntry};
+pub use node_checks::{
+    DataIntent, Downtime, GuardedStep, NodeCheck, NodeFinding, NodeIntent, Objection,
+};
+pub use node_condition::{
+    BeforeStop, CompletedStart, DataDirectory, GcGrace, NodeCondition, NodeHistory, ProcessRun,
+    StartBlock, StartObstacle,
+};
 pub use node_statuses::NodeStatuses;
 pub use out_cause::OutCause;
 pub use outcome::{FailureAdvice, Outcome, StopCause};
@@ -87,6 +98,7 @@ pub use preflight_facts::{
 pub use preflight_issues::{PreflightIssue, PreflightIssueKind, preflight_issues};
 pub use quick_polls::quick_pause_ms;
 pub use quorate_contract::{ChangeKind, ClusterChange};
+pub use restart_state::RestartState;
 pub use ring_change::{ChangeViolation, StageChange};
 pub use round::{
     RingView, Round, RoundCost, SchemaView, SubjectReport, SubjectState, pick_observers,

@@ -57,14 +57,16 @@ pub struct MarkEntry {
 
 impl Policy {
     /// Returns `true` if the job may work on a node in maintenance, because that is no accident: it
-    /// replaces or removes this node, creates or deletes its cluster, or gives it alone new data.
+    /// replaces or removes this node, creates or deletes its cluster, or refills it alone.
     pub fn takes_over(&self, node: NodeId, targets: &BTreeSet<NodeId>) -> bool {
         let is_alone = |nodes: &BTreeSet<NodeId>| nodes.iter().eq([&node]);
         self.changes_membership_of(node)
             || self.changes().any(|change| change.dead == Some(node))
             || self.cluster_change().is_some()
             || self.stages.iter().any(|stage| {
-                stage.planned.risks_data && is_alone(stage.named_nodes.as_ref().unwrap_or(targets))
+                stage.planned.risks_data
+                    && stage.planned.all_ranges
+                    && is_alone(stage.named_nodes.as_ref().unwrap_or(targets))
             })
     }
 
@@ -95,9 +97,21 @@ impl Policy {
         targets: &BTreeSet<NodeId>,
         node: NodeId,
     ) -> bool {
-        let mut passes = self.passes(topology, targets).into_iter();
-        !self.ignore_down_nodes
-            && passes.any(|(policy, nodes)| policy.impact == Impact::Down && nodes.contains(&node))
+        !self.ignore_down_nodes && self.nodes_taken_down(topology, targets, false).contains(&node)
+    }
+
+    /// Returns the nodes on which a stage may stop or start Cassandra. With `serving`, only those
+    /// that a stage stops and starts without a change of the ring.
+    pub fn nodes_taken_down(
+        &self,
+        topology: &Topology,
+        targets: &BTreeSet<NodeId>,
+        serving: bool,
+    ) -> BTreeSet<NodeId> {
+        let takes_down =
+            |policy: &Self| policy.impact == Impact::Down && !(serving && policy.change.is_some());
+        let passes = self.passes(topology, targets).into_iter();
+        passes.filter(|(policy, _)| takes_down(policy)).flat_map(|(_, nodes)| nodes).collect()
     }
 
     /// Finds a target that the guard holds for as long as the nodes `out` stay down or marked.

@@ -126,6 +126,8 @@ pub struct Round {
     /// The gossip generations of nodes that are about to start: `None` if Cassandra is down there,
     /// or an error if unknown.
     pub generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
+    /// The generations of all nodes in one observer's gossip; empty if they were not read.
+    pub peer_generations: BTreeMap<NodeId, u64>,
     /// The values of the requested gauges. Omits gauges that were late.
     pub measured: Measurements,
     /// The load on the nodes, which decides how soon the next round may follow.

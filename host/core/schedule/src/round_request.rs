@@ -15,6 +15,8 @@ pub struct RoundRequest {
     pub steady: BTreeSet<NodeId>,
     /// The nodes that are about to start, whose gossip generation is read.
     pub starters: Vec<NodeId>,
+    /// One observer is also asked for the generations of all nodes.
+    pub reads_gossip: bool,
     /// The observers' views are needed in any case. If `false`, the observers need not be queried
     /// until a starting subject reports that it serves.
     pub needs_views: bool,

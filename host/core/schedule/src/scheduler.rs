@@ -23,6 +23,7 @@ mod offline;
 mod other_actions;
 mod proposals;
 mod readmissions;
+mod restart_watch;
 mod round_age;
 mod round_history;
 mod round_scheduling;
@@ -189,7 +190,8 @@ impl Scheduler {
         let single_nodes = !starters.is_empty() || !self.watchlist.is_empty();
         let hurry = self.round_planner().needs_fresh_round();
         let wait = self.round_waits.choose(RoundNeeds { views, single_nodes, hurry, slow_gauge });
-        let request = self.round_planner().request(subjects, starters, views, wait);
+        let mut request = self.round_planner().request(subjects, starters, views, wait);
+        request.reads_gossip = self.observed.restarts.begin_round(&self.job, now);
         self.observed.history.note_observers(&self.job, &request.observers);
         self.standing_holds.outdate();
         request
@@ -265,6 +267,11 @@ impl Scheduler {
     /// Holds every start until [`JobEvent::Marked`] comes.
     pub fn await_marks(&mut self) {
         self.observed.other_actions.await_marks();
+    }
+
+    /// Returns `true` if the job has given up the poll that should have preceded its end.
+    pub fn lacks_last_poll(&self) -> bool {
+        self.observed.restarts.has_given_up()
     }
 
     /// Restores the claim of an interrupted run. The runner calls this before any run requests

@@ -2,6 +2,7 @@
 use crate::{
     CheckedProposal, GateFailure, HoldReason, IllegalTransition, Instruction, IssuedInstruction,
     JobEnd, NodePhase, Outcome, StageRun, StopCause, Suspicion, Transition,
+    restart_state::RestartedNode,
 };
 use alloc::{
     borrow::ToOwned as _,
@@ -130,6 +131,8 @@ pub(crate) struct JobState {
     pub(crate) starts_are_free: bool,
     /// A run of this stage that does not report its own end may leave its node without data.
     pub(crate) risks_data: bool,
+    /// The nodes that the job has restarted in any stage, and watches.
+    pub(crate) restarted: BTreeMap<NodeId, RestartedNode>,
 }
 
 impl JobState {
@@ -187,6 +190,7 @@ impl JobState {
             | Transition::Machine { .. }
             | Transition::Proposed(_)
             | Transition::Checked { .. }
+            | Transition::AfterRestart { .. }
             | Transition::Stopping { .. }
             | Transition::Finished { .. } => return Ok(()),
         };
@@ -239,6 +243,7 @@ impl JobState {
                 self.started = 0;
                 self.failed = 0;
                 self.stopping = None;
+                self.restarted.values_mut().for_each(|known| known.is_counted = false);
                 // A new run waits again for the nodes that the last one gave up, and decides afresh
                 // which to retry.
                 for run in self.nodes.values_mut() {
@@ -295,6 +300,7 @@ impl JobState {
             }
             Transition::Retried { node } => {
                 self.retried.insert(*node);
+                self.restarted.remove(node);
                 let seen = |run: &NodeRun| if run.was_taken() { u32::MAX } else { run.attempt };
                 self.retried_after.extend(self.nodes.get(node).map(|run| (*node, seen(run))));
                 let counts = self.nodes.get(node).is_some_and(|run| run.counts_as_failure);
@@ -307,6 +313,7 @@ impl JobState {
             }
             Transition::TimedOut { node, gate, .. } => {
                 self.failed += 1;
+                self.restarted.remove(node);
                 if let Some(run) = self.nodes.get_mut(node) {
                     run.lacks_data |=
                         self.risks_data && observes && run.phase == NodePhase::Running;
@@ -318,7 +325,10 @@ impl JobState {
                 }
             }
             Transition::Ended { node, outcome } => {
-                self.failed += u32::from(matches!(outcome, Outcome::Failed { .. }));
+                if matches!(outcome, Outcome::Failed { .. }) {
+                    self.failed += 1;
+                    self.restarted.remove(node);
+                }
                 if let Some(run) = self.nodes.get_mut(node) {
                     run.ended_at = Some(at);
                     run.counts_as_failure = matches!(outcome, Outcome::Failed { .. });
@@ -356,6 +366,7 @@ impl JobState {
                     }
                 }
             }
+            Transition::AfterRestart { node, state } => self.apply_restart_state(*node, *state, at),
             Transition::GivenUp { node } => self.update_node(*node, |run| run.stays_out = true),
             Transition::SkippedDown { node } => {
                 self.dropped.insert(*node);

@@ -2,7 +2,7 @@
 //! job.
 use crate::{
     CheckProblem, CheckValues, CheckedProposal, GateFailure, HoldReason, IssuedInstruction,
-    MachineEvent, NodePhase, Outcome, StopCause, Suspicion,
+    MachineEvent, NodePhase, Outcome, RestartState, StopCause, Suspicion,
 };
 use alloc::{
     boxed::Box,
@@ -101,6 +101,13 @@ pub enum Transition {
     Confirmed {
         /// The node.
         node: NodeId,
+    },
+    /// The state of a node that the job has restarted and confirmed.
+    AfterRestart {
+        /// The node.
+        node: NodeId,
+        /// Its state.
+        state: RestartState,
     },
     /// The node timed out. It has failed and stays out.
     TimedOut {

@@ -82,6 +82,12 @@ impl CommandRoles {
         }
     }
 
+    /// Removes the roles that set or remove maintenance marks.
+    pub fn keep_marks(&mut self) {
+        self.command.remove(&CommandRole::BeginsMaintenance);
+        self.command.remove(&CommandRole::EndsMaintenance);
+    }
+
     /// Returns `true` if the command has this role.
     pub fn has(&self, role: CommandRole) -> bool {
         self.command.contains(&role)

@@ -11,7 +11,9 @@ use quorate_journal::{
     RecordValue, is_rebooting_status,
 };
 use quorate_ring::NodeId;
-use quorate_schedule::{HoldReason, IssuedInstruction, NodePhase, NodeRun, Outcome, Transition};
+use quorate_schedule::{
+    HoldReason, IssuedInstruction, NodePhase, NodeRun, Outcome, RestartState, Transition,
+};
 
 /// Returns the line for a record, or `None` if it has none at this verbosity. The record must
 /// already be applied to `view`.
@@ -202,6 +204,12 @@ fn step_text(view: &JobView, step: &Transition, at: u64) -> Option<(Option<NodeI
             }
         }
         Transition::Confirmed { node } => some(node, confirmed_text(view, *node)),
+        Transition::AfterRestart { node, state: RestartState::Released } => {
+            some(node, "no longer watched: an operator has marked, skipped or removed it".into())
+        }
+        Transition::AfterRestart { node, state } => {
+            some(node, format!("failed: it {}", state.failure()?))
+        }
         Transition::TimedOut { node, limit_ms, gate } => {
             let gate = gate.as_ref().map(|g| format!(": {}", g.text(topology))).unwrap_or_default();
             some(node, format!("failed: not verified healthy within {}{gate}", duration(*limit_ms)))

@@ -2,16 +2,34 @@
 use crate::rolled_back_nodes::all_rolled_back;
 use quorate_journal::{JobView, Remedy, remedy_of};
 use quorate_ring::NodeId;
-use quorate_schedule::{NodePhase, Outcome};
+use quorate_schedule::{NodePhase, Outcome, RestartState};
 
 /// Returns the operator's choices, one per line. `job` is the argument for `continue`.
 pub(crate) fn advice_after_failure(view: &JobView, job: &str, has_nodes_left: bool) -> Vec<String> {
-    let mut advice = general_advice(view, job, has_nodes_left);
+    let mut advice = advice_after_restart(view, job);
+    if view.job.failures_after_restart().count() == view.job.failed_nodes().len() {
+        return advice;
+    }
+    advice.extend(general_advice(view, job, has_nodes_left));
     let failures = retryable_failures(view);
     if failures.is_empty() || !failures.iter().all(NodeFailure::asks_for_retry) {
         advice.extend(advice_to_create_again(view));
     }
     advice
+}
+
+/// Says how to go on after a node has failed whose command is done.
+fn advice_after_restart(view: &JobView, job: &str) -> Vec<String> {
+    let Some((node, state)) = view.job.failures_after_restart().next() else { return Vec::new() };
+    let (key, failure) = (view.key(node), state.failure().unwrap_or_default());
+    let start = match state == RestartState::WentDown {
+        true => format!("run `quorate node start {key}`, then "),
+        false => String::new(),
+    };
+    vec![
+        format!("{key} {failure}; to find the cause: `quorate node log {key} --warnings`"),
+        format!("if this job's change is not the cause: {start}`quorate continue {job}`"),
+    ]
 }
 
 /// Says how to start over with other flags; `None` unless the job creates a cluster.

@@ -122,6 +122,9 @@ fn step_event(view: &JobView, step: &Transition, at: u64) -> Value {
             set_if_some(&mut extra, "after_ms", ms_since_start(view, *node, at));
             of(node, "confirmed", extra)
         }
+        Transition::AfterRestart { node, state } => {
+            of(node, "after-restart", json!({ "result": state.as_str() }))
+        }
         Transition::TimedOut { node, limit_ms, gate } => {
             let mut extra = json!({ "limit_ms": limit_ms });
             set_if_some(&mut extra, "gate", gate.as_ref().map(|gate| gate_json(topology, gate)));

@@ -35,6 +35,7 @@ mod node_diagnosis;
 #[cfg(test)]
 mod node_diagnosis_tests;
 mod node_log;
+mod node_objections;
 mod node_periods;
 mod node_reading;
 mod node_report;
@@ -96,6 +97,10 @@ pub use json_events::{
 pub use json_time::Timestamp;
 pub use maintenance::{maintenance_json, maintenance_line, maintenance_text};
 pub use node_log::{NodeLog, safe_log_line};
+pub use node_objections::{
+    MAY_BE_EMPTY_FILE, downtime_limit_text, finding_warning, objection_hints, objection_text,
+    rough_duration,
+};
 pub use node_periods::{NodePeriods, Period, PeriodKind};
 pub use node_reading::{DiskUse, NodeAnswer, NodeReading, ProcessTraces, SnapshotUse};
 pub use node_report::{NodeReport, compaction_progress};

@@ -3,10 +3,12 @@
 //! Evidence counts only if it belongs to the end of the last process: a log line must follow the
 //! last start, and an event of the machine must be close to Cassandra's last write to its logs.
 use crate::{
+    node_objections::objection_text,
     node_reading::{NodeAnswer, NodeReading},
     stream_progress::bytes_text,
     time_format::duration,
 };
+use quorate_schedule::Objection;
 use serde::Serialize;
 
 /// The longest time for which a running Cassandra is expected to write to none of its logs.
@@ -70,13 +72,15 @@ pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
             Some((DownCause::NoAccess, why.clone()))
         }
         NodeAnswer::Stopped => cause_of_end(node),
+        // A failure policy leaves the JVM running after the loss of a disk.
+        _ if !node.lost_directories.is_empty() && !node.is_seen_up() => lost_data(node),
         NodeAnswer::Silent(why) => logged_error(node).or_else(|| {
             let cause = if node.is_seen_up() { DownCause::NoAccess } else { DownCause::Unknown };
             Some((cause, why.clone()))
         }),
         NodeAnswer::NotAsked | NodeAnswer::Serving | NodeAnswer::NoClients => logged_error(node)
             .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
-            .or_else(|| shown_by(DownCause::ClosedByJob, &traces.closed_by))
+            .or_else(|| Some((DownCause::ClosedByJob, node.block(false)?.file.clone())))
             .or_else(|| shown_by(DownCause::Drained, &traces.stop_line))
             .or_else(|| closed_port(node)),
     };
@@ -85,6 +89,11 @@ pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
 
 fn shown_by(cause: DownCause, evidence: &Option<String>) -> Option<(DownCause, String)> {
     Some((cause, evidence.clone()?))
+}
+
+fn lost_data(node: &NodeReading) -> Option<(DownCause, String)> {
+    let paths = &node.lost_directories;
+    (!paths.is_empty()).then(|| (DownCause::NoData, paths.join(", ")))
 }
 
 fn closed_port(node: &NodeReading) -> Option<(DownCause, String)> {
@@ -126,7 +135,7 @@ fn cause_of_end(node: &NodeReading) -> Option<(DownCause, String)> {
     };
     let orderly_stop = || {
         let stop = shown_by(DownCause::CleanStop, &traces.stop_line)?;
-        Some(reboot(MAX_REBOOT_S).filter(|_| node.mark.is_none()).unwrap_or(stop))
+        Some(reboot(MAX_REBOOT_S).filter(|_| node.condition.mark.is_none()).unwrap_or(stop))
     };
     let kernel_kill = || {
         let (_, line) =
@@ -145,9 +154,12 @@ fn cause_of_end(node: &NodeReading) -> Option<(DownCause, String)> {
             format!("{} has {} free", disk.mount, bytes_text(disk.free_bytes)),
         ))
     };
-    shown_by(DownCause::StartBlock, &traces.blocking_job.as_ref().map(|job| format!("job {job}")))
+    let block = node.block(true).map(|block| {
+        block.job.as_ref().map_or_else(|| block.file.clone(), |job| format!("job {job}"))
+    });
+    shown_by(DownCause::StartBlock, &block)
         .or_else(|| shown_by(DownCause::Decommissioned, &traces.left_line))
-        .or_else(|| shown_by(DownCause::NoData, &node.empty_directory))
+        .or_else(|| lost_data(node))
         .or_else(|| logged_error(node))
         .or_else(orderly_stop)
         .or_else(heap_dump)
@@ -194,27 +206,36 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
     let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
         true => job_or_service("node start", "start"),
         // No other job starts a node in maintenance.
-        false if node.mark.is_some() => on_node("node start"),
+        false if node.condition.mark.is_some() => on_node("node start"),
         false => job_or_service("restart --node", "restart"),
     };
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
     let find_job = ("If an unfinished job has closed the port, finish it", "quorate jobs".into());
     let replace = on_node("replace --node") + " --dry-run";
+    let stop = ("Stop it now", on_node("node stop"));
+    if node.was_down_too_long {
+        let replace = ("It would bring deleted rows back, so plan its replacement", replace);
+        return node.is_seen_up().then_some(stop).into_iter().chain([replace]).collect();
+    }
     let Some((cause, _)) = diagnose(node) else {
-        return match (node.is_up(), &node.mark) {
+        if !node.lost_directories.is_empty() {
+            return vec![("Unless that directory is new, stop the node now", stop.1)];
+        }
+        return match (node.is_up(), &node.condition.mark) {
             (true, None) => Vec::new(),
             (true, Some(_)) => vec![("End its maintenance", on_node("node start"))],
             (false, _) => vec![("Follow its start", on_node("node log") + " --follow")],
         };
     };
     match cause {
-        DownCause::StartBlock => {
-            let job = node.traces.blocking_job.as_deref().unwrap_or_default();
-            vec![("Finish that job", format!("quorate continue {job}"))]
+        DownCause::StartBlock | DownCause::ClosedByJob => {
+            match node.block(true).and_then(|block| block.job.as_ref()) {
+                Some(job) => vec![("Finish that job", format!("quorate continue {job}"))],
+                None => vec![("Find that job, and continue it", "quorate jobs".into())],
+            }
         }
-        DownCause::ClosedByJob => vec![("Find that job, and continue it", "quorate jobs".into())],
         DownCause::ClosedBySetting => vec![find_job],
-        DownCause::ClosedPort if node.mark.is_some() => vec![find_job],
+        DownCause::ClosedPort if node.condition.mark.is_some() => vec![find_job],
         DownCause::ClosedPort => vec![
             find_job,
             (
@@ -281,6 +302,33 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
         }
         DownCause::Unknown => vec![("Read its log", on_node("node log")), ("Start it", start)],
     }
+}
+
+/// Returns the facts of a node's condition that its diagnosis does not name.
+pub(crate) fn condition_notes(node: &NodeReading) -> Vec<String> {
+    let (condition, cause) = (&node.condition, diagnose(node).map(|(cause, _)| cause));
+    let names_block = matches!(cause, Some(DownCause::StartBlock | DownCause::ClosedByJob));
+    let lost = lost_data(node).filter(|_| cause != Some(DownCause::NoData));
+    let objections =
+        (condition.blocks.iter().filter(|_| !names_block).cloned()).map(Objection::Blocked).chain(
+            condition
+                .obstacles
+                .iter()
+                .filter(|it| it.is_certain)
+                .cloned()
+                .map(Objection::CannotStart),
+        );
+    let restores = condition.unfinished_restores.iter();
+    let join = "the job that added it has not checked its join; see `quorate jobs`";
+    (lost.map(|(_, paths)| format!("it has no data files in {paths}, or only new ones")))
+        .into_iter()
+        .chain(objections.map(|objection| objection_text(&objection, 0)))
+        .chain(condition.locked_by.iter().map(|holder| format!("{holder} works on it")))
+        .chain(
+            restores.map(|job| format!("job {job} has begun a restore here, and not finished it")),
+        )
+        .chain((condition.has_unchecked_join == Some(true)).then(|| join.into()))
+        .collect()
 }
 
 /// Returns the notes on a stopped node's diagnosis.

@@ -22,28 +22,36 @@ fn cause(node: NodeReading) -> Value {
 #[test]
 fn drained_node_in_maintenance_needs_node_start() {
     let mark = Some(quorate_schedule::MaintenanceMark::new(None, None, None, "ann", 0));
-    let drained = stopped(|traces| traces.stop_line = Some("DRAINED".into()));
-    let json = report(vec![NodeReading { answer: NodeAnswer::NoClients, mark, ..drained }]).json();
+    let mut drained = stopped(|traces| traces.stop_line = Some("DRAINED".into()));
+    drained.condition.mark = mark;
+    let json = report(vec![NodeReading { answer: NodeAnswer::NoClients, ..drained }]).json();
     assert_eq!(json["nodes"][0]["next"][0]["command"], "quorate node start n1 -c prod");
 }
 
 #[test]
 fn node_without_data_is_not_started() {
     let mut node = stopped(|traces| traces.stop_line = Some("DRAINED".into()));
-    node.empty_directory = Some("/data/2".into());
+    node.lost_directories = vec!["/data/2".into()];
     let text = report(vec![node.clone()]).text();
     for part in ["no data files", "/data/2", "replace --node n1", "restore-node --node n1"] {
         assert!(text.contains(part) && !text.contains("cassandra start"), "{text}");
     }
-    node.traces.blocking_job = Some("2rwq".into());
-    assert_eq!(cause(node), "start-block");
+    let halted = NodeReading { answer: NodeAnswer::NoClients, ..node.clone() };
+    assert_eq!(cause(halted), "no-data");
+    assert_eq!(cause(blocked(node, true)), "start-block");
+}
+
+fn blocked(mut node: NodeReading, prevents_start: bool) -> NodeReading {
+    let (file, job) = ("cassandra-env.sh".into(), prevents_start.then(|| "2rwq".into()));
+    node.condition.blocks.push(quorate_schedule::StartBlock { file, prevents_start, job });
+    node
 }
 
 #[test]
 fn port_that_is_closed_on_purpose_is_not_opened() {
     for (node, kind) in [
         (stopped(|traces| traces.starts_cql = Some(false)), "closed-by-setting"),
-        (stopped(|traces| traces.closed_by = Some("cassandra-env.sh".into())), "closed-by-job"),
+        (blocked(stopped(|_| {}), false), "closed-by-job"),
     ] {
         let node = NodeReading { answer: NodeAnswer::NoClients, ..node };
         assert_eq!(cause(node.clone()), kind);
@@ -104,7 +112,7 @@ fn stronger_evidence_wins() {
     node.traces.kills = Some(vec![(END_S, "Killed".into())]);
     node.traces.stop_line = Some("DRAINED".into());
     assert_eq!(cause(node.clone()), "clean-stop");
-    node.traces.blocking_job = Some("2rwq".into());
+    let node = blocked(node, true);
     let text = report(vec![node.clone()]).text();
     assert!(text.contains("quorate continue 2rwq") && !text.contains("cassandra start"), "{text}");
     assert_eq!(cause(NodeReading { answer: NodeAnswer::Serving, ..node }), Value::Null);

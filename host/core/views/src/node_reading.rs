@@ -4,7 +4,7 @@ use quorate_ring::{
     Liveness, Node,
     parse::{Compaction, JvmStats, NetStats},
 };
-use quorate_schedule::MaintenanceMark;
+use quorate_schedule::{NodeCondition, StartBlock};
 
 /// One reading of a node.
 #[derive(Clone, Debug, Default)]
@@ -15,16 +15,18 @@ pub struct NodeReading {
     pub member: Option<Node>,
     /// The size of its live data, as gossip last had it.
     pub load_bytes: Option<u64>,
-    /// Its maintenance mark.
-    pub mark: Option<MaintenanceMark>,
+    /// Its condition. In a report on several nodes, those that are up have only their marks.
+    pub condition: NodeCondition,
+    /// The data directories that have lost their SSTables.
+    pub lost_directories: Vec<String>,
+    /// It has been down for longer than `gc_grace_seconds`.
+    pub was_down_too_long: bool,
     /// The answer of the node itself.
     pub answer: NodeAnswer,
     /// The file systems that Cassandra uses.
     pub disks: Vec<DiskUse>,
     /// The configured directories that the login does not find.
     pub missing_directories: Vec<String>,
-    /// A data directory of a stopped node that has no SSTable.
-    pub empty_directory: Option<String>,
     /// Its uptime and its heap.
     pub jvm: Option<JvmStats>,
     /// Its snapshots.
@@ -120,10 +122,6 @@ pub struct ProcessTraces {
     pub stop_line: Option<String>,
     /// The end of a decommission.
     pub left_line: Option<String>,
-    /// The job that blocks every start.
-    pub blocking_job: Option<String>,
-    /// The file in which a job keeps the node from clients or from the ring.
-    pub closed_by: Option<String>,
     /// The value of `start_native_transport` in `cassandra.yaml`.
     pub starts_cql: Option<bool>,
     /// The log shows that the process has not opened its CQL port since its start.
@@ -131,7 +129,8 @@ pub struct ProcessTraces {
 }
 
 impl NodeReading {
-    pub(crate) fn is_seen_up(&self) -> bool {
+    /// Returns `true` if the ring shows the node as up.
+    pub fn is_seen_up(&self) -> bool {
         self.member.as_ref().is_some_and(|node| node.status.liveness == Liveness::Up)
     }
 
@@ -151,6 +150,10 @@ impl NodeReading {
 
     pub(crate) fn is_up(&self) -> bool {
         self.state() == "up"
+    }
+
+    pub(crate) fn block(&self, prevents_start: bool) -> Option<&StartBlock> {
+        self.condition.blocks.iter().find(|block| block.prevents_start == prevents_start)
     }
 
     pub(crate) fn fullest_disk(&self) -> Option<&DiskUse> {

@@ -2,7 +2,7 @@
 use crate::{
     column_layout::table,
     counted, duration, maintenance_json, maintenance_text,
-    node_diagnosis::{caveats, diagnose, next_steps},
+    node_diagnosis::{caveats, condition_notes, diagnose, next_steps},
     node_reading::{DiskUse, NodeReading},
     stream_progress::bytes_text,
     timestamp,
@@ -59,7 +59,8 @@ fn compaction_json(Compaction { kind, table, done, total, unit }: &Compaction) -
 fn node_notes(node: &NodeReading) -> Vec<String> {
     let missing = node.missing_directories.iter();
     let missing = missing.map(|path| format!("cannot find {path}; check its mount, and --sudo"));
-    missing.chain(node.notes.iter().cloned()).chain(caveats(node)).collect()
+    let notes = missing.chain(condition_notes(node)).chain(node.notes.iter().cloned());
+    notes.chain(caveats(node)).collect()
 }
 
 impl NodeReport {
@@ -87,11 +88,15 @@ impl NodeReport {
             for part in evidence.split(" | ").filter(|part| !part.is_empty()) {
                 row("", part.into());
             }
+            let downtime_s = node.condition.downtime_s(self.at).filter(|_| !node.is_seen_up());
+            if let Some(seconds) = downtime_s {
+                row("down for", duration(seconds.saturating_mul(1000)));
+            }
             if let Some(age_s) = node.traces.log_age_s {
                 row("last logged", format!("{} ago", duration(age_s.saturating_mul(1000))));
             }
         }
-        if let Some(mark) = &node.mark {
+        if let Some(mark) = &node.condition.mark {
             row("maintenance", maintenance_text(mark, self.at));
         }
         if let Some(member) = &node.member {
@@ -150,16 +155,17 @@ impl NodeReport {
 
     fn overview(&self) -> Vec<String> {
         let mut nodes = Vec::from_iter(&self.nodes);
-        nodes.sort_by_key(|node| (node.is_up(), node.mark.is_none()));
+        nodes.sort_by_key(|node| (node.is_up(), node.condition.mark.is_none()));
         let head = ["NODE", "DC", "RACK", "RING", "STATE", "LOAD", "FULLEST DISK", "SNAPSHOTS"];
         let mut rows = vec![head.map(String::from)];
         let mut notes: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for node in &nodes {
             let member = node.member.as_ref();
-            let mark = node.mark.as_ref().map_or("", |mark| match mark.is_over(self.at) {
-                true => ", maintenance overdue",
-                false => ", in maintenance",
-            });
+            let mark =
+                node.condition.mark.as_ref().map_or("", |mark| match mark.is_over(self.at) {
+                    true => ", maintenance overdue",
+                    false => ", in maintenance",
+                });
             let cells = [
                 Some(node.name.clone()),
                 member.map(|member| member.data_center.to_string()),
@@ -235,7 +241,7 @@ impl NodeReport {
             "data_center": member.map(|member| member.data_center.to_string()),
             "rack": member.map(|member| member.rack.to_string()),
             "version": member.and_then(|member| member.version.as_ref()),
-            "maintenance": node.mark.as_ref().map(maintenance_json),
+            "maintenance": node.condition.mark.as_ref().map(maintenance_json),
             "load_bytes": node.load_bytes,
             "uptime_ms": node.jvm.map(|jvm| jvm.uptime_s.saturating_mul(1000)),
             "heap_used_bytes": node.jvm.map(|jvm| jvm.heap_used_bytes),

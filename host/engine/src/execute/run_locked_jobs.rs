@@ -5,6 +5,7 @@ use crate::{
     EngineError, JobDisplay, JobOwner, Session,
     clusters::lifecycle::after_run,
     health_checks::evaluation::CheckRunner,
+    node_condition::ConditionReader,
     preflight::{lease_check::LeaseSettings, open_file_limit::prepare_job_connections},
     prepare::host_variables::NodeVariables,
 };
@@ -15,8 +16,8 @@ use quorate_ports::{
     StoreError, StrategyHost, Transport,
 };
 use quorate_runner::{
-    LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent, SecretValues,
-    StopRequest, Uploads, drive,
+    CheckConfig, LeaseConfig, NotifierEvent, RecoveryPlan, RunnerDeps, RunnerError, RunnerEvent,
+    SecretValues, StopRequest, Uploads, drive,
 };
 use quorate_schedule::JobEnd;
 use quorate_store::JobLock;
@@ -55,6 +56,16 @@ pub(crate) struct JobExecutor<'a> {
     pub(crate) checks: CheckRunner,
     pub(crate) secrets: SecretValues,
     pub(crate) uploads: Uploads,
+    /// `None` for new jobs.
+    pub(crate) continued: Option<ContinuedRun>,
+}
+
+/// The facts of a `continue` that the checks of stops and starts need.
+pub(crate) struct ContinuedRun {
+    /// The directory of `cassandra.yaml`, which the job's cluster may have changed since.
+    pub(crate) conf_dir: Option<String>,
+    pub(crate) allows_long_down: bool,
+    pub(crate) is_handover: bool,
 }
 
 /// A job after its run.
@@ -188,6 +199,14 @@ impl JobExecutor<'_> {
         stop: watch::Receiver<StopRequest>,
     ) -> impl Future<Output = RunnerResult> + Send + 'static {
         let fences = self.lease_settings.fences(&self.logins, &*self.cluster, &view);
+        let continued = self.continued.as_ref();
+        let conf_dir = continued.map_or(view.definition.conf_dir(), |run| run.conf_dir.as_deref());
+        let reader = ConditionReader::new(&self.logins, &self.cluster, conf_dir);
+        let step_checks = Some(CheckConfig {
+            conditions: Arc::new(reader.for_job(&view.definition)),
+            allows_long_down: continued.is_some_and(|run| run.allows_long_down),
+            is_handover: continued.is_some_and(|run| run.is_handover),
+        });
         let deps = RunnerDeps {
             transport: self.transport.clone(),
             store: writer,
@@ -206,6 +225,7 @@ impl JobExecutor<'_> {
             secrets: self.secrets.clone(),
             uploads: self.uploads.clone(),
             lease_config,
+            step_checks,
             provider: self.provider.clone(),
         };
         drive(deps, fences, view, self.recovery.clone(), live, stop)

@@ -137,6 +137,7 @@ impl UnrecordedJob {
             statements: self.statements,
             backup_history: Some(Arc::new(SessionHistory(session.clone()))),
             health_checks: None,
+            step_checks: None,
             check_contexts: self.check_contexts,
             variables: self.variables,
             secrets: self.secrets,

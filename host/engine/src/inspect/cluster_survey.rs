@@ -381,18 +381,7 @@ impl ClusterSurvey {
         let (hosts, nodes) = self.selected_nodes(index).await?;
         let node_count = counted(nodes.len(), "node");
         self.caller.report(&format!("checking {node_count} of {}", topology.cluster));
-        let context = PreflightContext {
-            now,
-            caller: &self.caller,
-            logins: &self.logins,
-            cluster: &self.cluster,
-            topology,
-            hosts: &hosts,
-            lease_dir: self.lease_dir.clone(),
-            conf_dir: self.conf_dir.clone(),
-            down: None,
-            needs_nodetool: true,
-        };
+        let context = self.preflight_context(topology, &hosts, now);
         let mut preflight = context
             .probe_nodes(&nodes, BTreeSet::new(), true, Some(service.unwrap_or(DEFAULT_SERVICE)))
             .await?;
@@ -425,9 +414,29 @@ impl ClusterSurvey {
         }
         let reached =
             preflight.nodes.iter().filter(|it| it.probe.is_ok()).map(|it| it.node).collect();
-        notes.extend(context.downtime_notes(&reached).await);
+        notes.extend(context.start_notes(&reached).await);
         let issues = preflight_issues(&preflight);
         Ok(DoctorReport { keys: context.keys(), preflight, issues, unsettled, notes })
+    }
+
+    pub(super) fn preflight_context<'a>(
+        &'a self,
+        topology: &'a Topology,
+        hosts: &'a [NodeHost],
+        now: u64,
+    ) -> PreflightContext<'a> {
+        PreflightContext {
+            now,
+            caller: &self.caller,
+            logins: &self.logins,
+            cluster: &self.cluster,
+            topology,
+            hosts,
+            lease_dir: self.lease_dir.clone(),
+            conf_dir: self.conf_dir.clone(),
+            down: None,
+            needs_nodetool: true,
+        }
     }
 }
 

@@ -3,15 +3,23 @@ pub(crate) mod machine;
 #[cfg(test)]
 mod machine_tests;
 
-use super::fault_evidence::node_facts::empty_data_directory;
-use crate::{ClusterSurvey, EngineError, installation::RemoteShell, maintenance::read_marks};
+use crate::{
+    ClusterSurvey, EngineError,
+    installation::RemoteShell,
+    maintenance::{down_nodes, read_marks},
+    node_condition::{ConditionReader, read_node_locks},
+    preflight::lease_check::shared_directory,
+};
 use machine::{LogRequest, MachineReader};
 use quorate_ports::{
-    Cluster, ClusterErrorKind, Gauge, LoginTransport, NodeHost, TransportError, TransportErrorKind,
+    Cluster, ClusterErrorKind, ConditionRequest, Gauge, LoginTransport, NodeConditions as _,
+    NodeHost, TransportError, TransportErrorKind,
 };
+use quorate_ring::Topology;
 use quorate_runner::Discovery;
+use quorate_schedule::{GuardedStep, NodeCheck, NodeCondition, NodeIntent, Objection};
 use quorate_spec::shell_quote;
-use quorate_views::{NodeAnswer, NodeLog, NodeReading, NodeReport};
+use quorate_views::{NodeAnswer, NodeLog, NodeReading, NodeReport, objection_text};
 use std::{collections::BTreeMap, sync::Arc};
 use tokio::task::JoinSet;
 
@@ -31,7 +39,7 @@ impl ClusterSurvey {
             let nodes = ring.hosts.iter().map(|host| (host.clone(), NodeReading::default()));
             let nodes = Vec::from_iter(nodes);
             let note = format!("the ring and the maintenance marks are unknown: {}", ring.why);
-            let (nodes, cluster) = (self.read_nodes(nodes).await, ring.cluster.clone());
+            let (nodes, cluster) = (self.read_nodes(nodes, None, now).await, ring.cluster.clone());
             reports.push(NodeReport { cluster, nodes, notes: vec![note], ..empty.clone() });
         }
         for index in 0..self.clusters.len() {
@@ -50,24 +58,62 @@ impl ClusterSurvey {
                 let reading = NodeReading {
                     member: Some(topology.node(id).clone()),
                     load_bytes: loads.get(&topology.node(id).address).copied(),
-                    mark: marks.remove(&id),
+                    condition: NodeCondition {
+                        mark: marks.remove(&id),
+                        ..NodeCondition::default()
+                    },
                     ..NodeReading::default()
                 };
                 (hosts[id.index()].clone(), reading)
             }));
-            let (nodes, cluster) =
-                (self.read_nodes(nodes).await, Some(topology.cluster.to_string()));
+            let mut nodes = self.read_nodes(nodes, Some(topology), now).await;
+            self.judge_downtimes(&mut nodes, (topology, &hosts), now).await;
+            let cluster = Some(topology.cluster.to_string());
             reports.push(NodeReport { cluster, nodes, notes, ..empty.clone() });
         }
         Ok(reports)
     }
 
-    async fn read_nodes(&self, nodes: Vec<(NodeHost, NodeReading)>) -> Vec<NodeReading> {
+    /// Finds the nodes that no job would start, or take out of maintenance, after their downtime.
+    async fn judge_downtimes(
+        &self,
+        nodes: &mut [NodeReading],
+        (topology, hosts): (&Topology, &[NodeHost]),
+        now: u64,
+    ) {
+        if nodes.iter().all(|node| node.is_seen_up() && node.condition.mark.is_none()) {
+            return;
+        }
+        let reader = ConditionReader::new(&self.logins, &self.cluster, None);
+        let gc_grace = reader.gc_grace(topology, hosts, &down_nodes(topology)).await;
+        for node in nodes {
+            let step = if node.is_seen_up() { GuardedStep::Unmark } else { GuardedStep::Start };
+            let (condition, intent) = (&node.condition, NodeIntent::default());
+            let check =
+                NodeCheck { condition, intent, own_stop: None, gc_grace: Some(&gc_grace), now };
+            let mut found = check.findings(step).into_iter().map(|finding| finding.objection);
+            if let Some(objection) = found.find(|it| matches!(it, Objection::DownTooLong(..))) {
+                node.notes.push(format!("it {}", objection_text(&objection, now)));
+                node.was_down_too_long = true;
+            }
+        }
+    }
+
+    async fn read_nodes(
+        &self,
+        nodes: Vec<(NodeHost, NodeReading)>,
+        topology: Option<&Topology>,
+        now: u64,
+    ) -> Vec<NodeReading> {
         let reader = Arc::new(NodeReader {
             logins: self.logins.clone(),
             // A CQL port that does not answer must not delay or spoil these queries.
             cluster: self.cql.as_ref().map_or(self.cluster.clone(), |cql| cql.nodetool()),
             conf_dir: self.conf_dir.clone().unwrap_or_default(),
+            conditions: ConditionReader::new(&self.logins, &self.cluster, self.conf_dir.as_deref()),
+            topology: topology.cloned(),
+            lease_dir: self.lease_dir.clone(),
+            now,
             is_detailed: nodes.len() == 1,
         });
         let names = Vec::from_iter(nodes.iter().map(|(host, _)| host.host.clone()));
@@ -127,11 +173,35 @@ struct NodeReader {
     logins: Arc<dyn LoginTransport>,
     cluster: Arc<dyn Cluster>,
     conf_dir: String,
+    conditions: ConditionReader,
+    topology: Option<Topology>,
+    lease_dir: Option<String>,
+    now: u64,
     /// Also ask a Cassandra that the ring shows as up, and read its activity.
     is_detailed: bool,
 }
 
 impl NodeReader {
+    async fn add_condition(
+        &self,
+        host: &NodeHost,
+        node: &mut NodeReading,
+        with_history: bool,
+    ) -> Result<(), TransportError> {
+        let ring = self.topology.as_ref().zip(node.member.as_ref());
+        let member = ring.and_then(|(ring, member)| Some((ring, ring.by_address(member.address)?)));
+        let request = ConditionRequest { host, member, with_history, own_stop: None };
+        let condition = self.conditions.read(request).await?;
+        node.condition = NodeCondition { mark: node.condition.mark.take(), ..condition };
+        node.lost_directories = node.condition.lost_directories(None, self.now);
+        if let Some(member) = member {
+            let directory = shared_directory(member.0, self.lease_dir.as_deref());
+            let locks = read_node_locks(&*self.logins, &directory, member, host).await?;
+            node.condition.locked_by = locks.into_iter().map(|lock| lock.holder).collect();
+        }
+        Ok(())
+    }
+
     async fn read(&self, host: &NodeHost, node: &mut NodeReading) {
         let shell = RemoteShell(&*self.logins, host);
         let machine = match MachineReader::open(shell, &self.conf_dir).await {
@@ -147,6 +217,12 @@ impl NodeReader {
         let stored = machine.add_storage(node).await;
         node.notes.extend(stored.err());
         let is_seen_up = node.member.as_ref().is_some_and(|member| member.status.is_up_normal());
+        let is_away = !is_seen_up || node.condition.mark.is_some();
+        if is_away || self.is_detailed {
+            let read = self.add_condition(host, node, is_away).await;
+            node.notes
+                .extend(read.err().map(|why| format!("its condition is unknown: {}", why.message)));
+        }
         if is_seen_up && !self.is_detailed {
             return;
         }
@@ -169,12 +245,12 @@ impl NodeReader {
         if sample.is_pending && node.answer == NodeAnswer::Stopped {
             node.notes.push("systemd is about to start Cassandra again".into());
         }
-        if node.answer == NodeAnswer::Stopped {
-            match empty_data_directory(&RemoteShell(&*self.logins, host), &self.conf_dir).await {
-                Ok(directory) => node.empty_directory = directory,
-                Err(why) => node.notes.push(format!("cannot check that it has its data: {why}")),
-            }
-        }
+        let closed = node.condition.configured_directories().find(|it| it.has_data.is_none());
+        let why = closed.map(|directory| format!("cannot read {}", directory.path));
+        let why = why
+            .or(node.condition.unreadable.clone())
+            .filter(|_| node.answer == NodeAnswer::Stopped);
+        node.notes.extend(why.map(|why| format!("cannot check that it has its data: {why}")));
         if !is_seen_up || node.answer != NodeAnswer::Serving {
             match machine.traces(&sample).await {
                 Ok(traces) => node.traces = traces,

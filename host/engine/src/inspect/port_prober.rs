@@ -5,7 +5,7 @@ mod ring_source;
 mod tunnel;
 mod tunnel_pool;
 
-use crate::{Caller, EngineError};
+use crate::{Caller, ClusterSurvey, EngineError};
 use node_route::{NodeRoute, is_silence};
 use quorate_cql::{AnsweredPort, CqlOptions};
 use quorate_ports::{CqlError, CqlErrorKind, NodeHost, NodeKey};
@@ -104,6 +104,25 @@ impl PortProber {
             holders,
             accepts_missing: false,
         })
+    }
+
+    /// Checks a marked node that serves again, as `node start` would. `now` is milliseconds since
+    /// 1970.
+    ///
+    /// # Errors
+    /// Its mark must stay, or the ring cannot be read.
+    pub async fn check_unmark(&self, node: &ProbeTarget, now: u64) -> Result<(), EngineError> {
+        let (caller, spec) = (&self.source.caller, self.source.request.clone());
+        let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
+        let survey = ClusterSurvey::read(caller, spec, home).await?;
+        for found in survey.clusters() {
+            let (topology, hosts) = (&found.topology, survey.hosts(&found.topology).await?);
+            let is_node = |id: &_| topology.node(*id).address.to_string() == node.address;
+            if let Some(id) = topology.ids().find(is_node) {
+                Box::pin(survey.preflight_context(topology, &hosts, now).check_unmark(id)).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Sends `OPTIONS` on a new connection, and closes it. With `log_in`, also tries the saved CQL

@@ -253,7 +253,7 @@ fn split_operator(operator: &str) -> Option<(&str, &str)> {
 
 /// Returns the holder's job if it last ran on this machine and no process runs it now. Its lease
 /// may stay on nodes for a while, and blocks nobody.
-async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
+pub(super) async fn abandoned_job(session: &Session, tenant: &LeaseIdentity) -> Option<JobView> {
     let LeaseHolder { job, host, .. } = &tenant.holder;
     let is_same = |view: &JobView| job_nonce(view) == tenant.nonce && !view.handed_over;
     // On another machine the store may be a copy, whose locks say nothing. Long names are cut.

@@ -1,24 +1,17 @@
 //! Keeps work such as a cleanup from following a join that another job has not finished.
 //!
 //! The ring shows such a node as normal, but it may lack writes that only the former replicas have.
-use super::{PROBE_TIMEOUT, PreflightContext, open_file_limit::prepare_connections};
-use crate::{
-    EngineError, EngineErrorCode, Session,
-    installation::{NodeShell, RemoteShell, script_query},
-};
+use super::{PreflightContext, open_file_limit::prepare_connections};
+use crate::{EngineError, EngineErrorCode, Session};
 use quorate_contract::ChangeKind;
 use quorate_journal::{ExecutionSite, JobDefinition, Record};
 use quorate_ports::JobId;
 use quorate_ring::{Address, Topology};
 use quorate_schedule::{Impact, Policy};
-use std::collections::{BTreeMap, BTreeSet};
-use tokio::task::JoinSet;
-
-/// Prints whether the newest join of the address `$1` was checked.
-const PROBE: &str = concat!(
-    include_str!("../../../../plugins/scripts/shared/join_record.sh"),
-    r#"echo "quorate-join $(join_checks "$1" | tail -n 1)""#
-);
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// The job that last added a node, and has not checked it.
 struct UncheckedJoin {
@@ -86,24 +79,18 @@ async fn ask_members(
     }));
     let hosts = members.iter().map(|id| context.hosts[id.index()].host.clone()).collect();
     prepare_connections(context.caller, &**context.logins, hosts).await?;
-    let mut queries = JoinSet::new();
-    for id in members {
-        let (transport, host) = (context.logins.clone(), context.hosts[id.index()].clone());
-        let query = script_query(PROBE, &[&topology.node(id).address.to_string()], PROBE_TIMEOUT);
-        queries.spawn(async move {
-            let answer = RemoteShell(&*transport, &host).query(query).await;
-            (host.key.0, answer)
-        });
-    }
+    let members = Vec::from_iter(members.into_iter().map(|id| (id, false, None)));
     let mut warnings = Vec::new();
-    for (key, answer) in BTreeMap::from_iter(queries.join_all().await) {
-        let why = match answer.map(|answer| String::from_utf8_lossy(&answer.stdout).into_owned()) {
-            Ok(text) if text.contains("quorate-join checked no") => return Err(foreign_join(&key)),
-            Ok(text) if text.contains("quorate-join ") => continue,
-            Ok(_) => "the node gave no answer".into(),
-            Err(error) => error.message,
-        };
-        warnings.push(format!("cannot check whether {key} has an unfinished join: {why}"));
+    for (id, condition) in context.read_conditions(&Arc::new(context.reader()), members).await {
+        let key = &context.hosts[id.index()].key.0;
+        match condition.has_unchecked_join {
+            Some(true) => return Err(foreign_join(key)),
+            Some(false) => {}
+            None => {
+                let why = condition.unreadable.unwrap_or_default();
+                warnings.push(format!("cannot check whether {key} has an unfinished join: {why}"));
+            }
+        }
     }
     Ok(warnings)
 }

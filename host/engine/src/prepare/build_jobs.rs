@@ -209,6 +209,11 @@ async fn prepare_job(
         if resolved.targets.is_empty() && !found.topology.nodes.is_empty() {
             return Ok(None);
         }
+        if request.roles.has(quorate_contract::CommandRole::EndsMaintenance) {
+            let nodes = resolved.targets.iter().map(|id| (*id, &resolved.hosts[id.index()]));
+            let nodes = Vec::from_iter(nodes);
+            Box::pin(crate::maintenance::note_stopped(access, &mut found.topology, nodes)).await;
+        }
         let context = resolved.plan_context(&found.topology);
         let nodes = context.nodes.clone();
         let plan = request.plan_command(context).await;
@@ -252,7 +257,9 @@ async fn prepare_job(
         && (unsure || guard.groups_tolerating_no_outage().iter().any(is_unaccepted));
     warnings.extend(found.skipped_seeds.iter().map(|why| format!("skipped a seed host: {why}")));
     warnings.extend(found.notes);
+    let mut roles = request.roles.clone();
     if quorate_wasm::is_own_dry_run(manifest, &request.arguments) {
+        roles.keep_marks();
         warnings.push(format!(
             "this --dry-run is a flag of `{}`, not of quorate: the command runs as a job and \
              decides what it skips, but quorate does not stop Cassandra for it",
@@ -278,7 +285,7 @@ async fn prepare_job(
         arguments: request.arguments.clone(),
         limits: parse_plugin_limits(&request.spec.limits.plugin)?.assignments(),
         summary: command_arguments::command_summary(request.command.manifest(), &request.spec),
-        roles: Some(request.roles.clone()),
+        roles: Some(roles),
         reports_backups: Some(may_report_backups(&permissions, manifest, &mut warnings)?),
     };
     let saved_cluster = request.spec.cluster.as_ref().map(|cluster| cluster.name.as_str());
@@ -305,13 +312,12 @@ async fn prepare_job(
         operator: Some(session.caller.operator()),
     };
     created.policy.leaves_down =
-        request.roles.has(quorate_contract::CommandRole::BeginsMaintenance);
+        created.command.roles().has(quorate_contract::CommandRole::BeginsMaintenance);
     created.policy.checks = request.checks.names();
     warnings.extend(request.checks.check_usable(&created)?);
     warnings.extend(exemption_warning(&request.spec, &created));
     check_own_nodes(&request.spec, &created)?;
     warnings.extend(marked.check(&created, now)?);
-    marked.note_long_maintenance(&mut created, now);
     gate_selection::check_satisfiable(&*access.cluster, &created).await?;
     if let Some(strategy) = &strategy {
         read_strategy_facts(access, &found.seed, &strategy.manifest().needs, &mut created).await?;

@@ -17,7 +17,7 @@ use crate::{
     clusters::lifecycle::after_run,
     execute::{
         job_cql, notifier_setup,
-        run_locked_jobs::{JobExecutor, LockedJob},
+        run_locked_jobs::{ContinuedRun, JobExecutor, LockedJob},
     },
     health_checks::{evaluation::CheckRunner, selection::JobChecks},
     machines::open_provider,
@@ -206,7 +206,14 @@ impl Session {
         let checks = CheckRunner::new(self, ready.checks, &access);
         let ClusterAccess { logins, transport, cluster, nodetool, .. } = access;
         let (lease_settings, preempted, uploads) = (ready.terms, ready.preempted, ready.uploads);
+        self.caller.handover.set_allows_long_down(request.allow_long_down);
+        let continued = Some(ContinuedRun {
+            conf_dir: ready.conf_dir,
+            allows_long_down: request.allow_long_down,
+            is_handover: request.same_run,
+        });
         let run = JobExecutor {
+            continued,
             session: self,
             transport,
             cluster,
@@ -348,6 +355,7 @@ impl Session {
             nodetool: handover.nodetool().unwrap_or_default(),
             cql: handover.cql(),
             lease: handover.lease(),
+            allow_long_down: handover.allows_long_down(),
             ..ContinueRequest::default()
         };
         let session = self.with_handover(handover);
@@ -489,7 +497,7 @@ impl Session {
                 request,
                 &access,
                 &mut recovery,
-                remaining_node_preflight::CurrentFacts { down, conf_dir },
+                remaining_node_preflight::CurrentFacts { down, conf_dir: conf_dir.clone() },
                 &mut view,
                 &mut pending,
             )
@@ -509,6 +517,7 @@ impl Session {
             checks,
             secrets,
             terms,
+            conf_dir,
             preempted,
         })))
     }
@@ -572,6 +581,7 @@ struct RecoveredJob {
     checks: JobChecks,
     secrets: JobSecrets,
     terms: LeaseSettings,
+    conf_dir: Option<String>,
     /// The lease holders that this job preempts.
     preempted: Vec<PreemptedHolder>,
 }

@@ -33,6 +33,9 @@ struct HandoverData {
     /// The lease options.
     #[serde(default)]
     lease: LeaseOptions,
+    /// `continue --allow-long-down`.
+    #[serde(default)]
+    allows_long_down: bool,
     /// The lease holders that the job preempts.
     #[serde(default)]
     victims: Vec<PreemptedHolder>,
@@ -108,6 +111,14 @@ impl HandoverState {
 
     pub(crate) fn lease(&self) -> LeaseOptions {
         self.lock().lease.clone()
+    }
+
+    pub(crate) fn set_allows_long_down(&self, allows: bool) {
+        self.lock().allows_long_down = allows;
+    }
+
+    pub(crate) fn allows_long_down(&self) -> bool {
+        self.lock().allows_long_down
     }
 
     /// Adds preempted holders. Concurrent jobs share the list: an entry of another cluster has no

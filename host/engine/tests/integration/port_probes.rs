@@ -2,20 +2,28 @@
 use quorate_engine::{
     Caller, Client, ClusterDefinition, KnownNode, KnownRing, PortProber, PortReading,
 };
-use quorate_schedule::CqlPortState::{self, Down, Error, Slow, Timeout, Unauthorised, Up};
+use quorate_schedule::{
+    CqlPortState::{self, Down, Error, Slow, Timeout, Unauthorised, Up},
+    MaintenanceMark, MarkEntry,
+};
 use quorate_sim::{CqlPortFault, CqlSpec, Sim, SimSpec, Timings};
 use quorate_spec::{ClusterSelection, Spec};
+use quorate_store::Home;
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path, sync::Arc, time::Duration};
 
 const NODES: usize = 4;
 const PATIENCE: Duration = Duration::from_secs(30);
 
-struct OneCluster(ClusterDefinition);
+struct OneCluster(ClusterDefinition, Home);
 
 impl Client for OneCluster {
     fn cluster_definition(&self, _name: &str) -> Option<ClusterDefinition> {
         Some(self.0.clone())
+    }
+
+    fn home(&self) -> Option<&Home> {
+        Some(&self.1)
     }
 }
 
@@ -40,7 +48,8 @@ async fn open_with_ring(sim: &Sim, mut settings: Value, ring: Option<KnownRing>)
     settings["seed-host"] = json!([sim.seed()]);
     settings["ssh-config"] = json!(sim.ssh_config());
     let spec = serde_json::from_value(json!({ "settings": settings })).unwrap();
-    let caller = Caller::new(Arc::new(OneCluster(ClusterDefinition { spec, ring })));
+    let home = Home::open(&sim.ssh_config().with_file_name("operator")).unwrap();
+    let caller = Caller::new(Arc::new(OneCluster(ClusterDefinition { spec, ring }, home)));
     let mut spec = Spec::new("", Default::default());
     spec.cluster = Some(ClusterSelection { name: "shop".into(), ..ClusterSelection::default() });
     PortProber::open(&caller, spec).await.unwrap()
@@ -275,5 +284,20 @@ async fn mapped_nodes_share_one_connection() {
     prober.refresh().await.unwrap();
     assert_eq!(round(&sim, &prober).await, [Up; NODES]);
     assert_connections(&sim, 1).await;
+    sim.stop().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn mark_stays_on_a_node_without_its_data() {
+    let sim = start(|spec| spec.data_directories = 2).await;
+    let prober = open(&sim, json!({})).await;
+    let host_id = sim.nodes()[1].host_id.clone();
+    let node = prober.nodes().into_iter().find(|it| it.host_id == host_id).unwrap();
+    let mark = Some(MaintenanceMark::new(None, None, None, "ops", 0));
+    prober.mark_store().unwrap().write(MarkEntry { host_id, serial: 1, mark }).await.unwrap();
+    prober.check_unmark(&node, 0).await.unwrap();
+    fs::remove_dir_all(&sim.disk(1).data_directories()[1]).unwrap();
+    let refusal = prober.check_unmark(&node, 0).await.unwrap_err();
+    assert!(refusal.summary().contains("no data files"), "{}", refusal.summary());
     sim.stop().await.unwrap();
 }

@@ -1,6 +1,9 @@
 //! The ports and inputs that the engine gives to a running job.
 use super::lease_renewal::LeaseConfig;
-use crate::action_io::{secret_values::SecretValues, upload_content::Uploads};
+use crate::{
+    CheckConfig,
+    action_io::{secret_values::SecretValues, upload_content::Uploads},
+};
 use quorate_contract::HealthCheckContext;
 use quorate_ports::{
     BackupHistory, Clock, Cluster, CommandHost, CqlStatements, HealthChecks, InstructionSource,
@@ -40,6 +43,8 @@ pub struct RunnerDeps {
     pub health_checks: Option<Arc<dyn HealthChecks>>,
     /// The context of each node, if this job is itself a health check of another.
     pub check_contexts: BTreeMap<NodeId, HealthCheckContext>,
+    /// Checks each stop and start; `None` if the job's command takes no node down.
+    pub step_checks: Option<CheckConfig>,
     /// Variables of single nodes: in the environment of every action there. They may hold secrets,
     /// and aren't journalled.
     pub variables: BTreeMap<NodeId, Vec<(String, String)>>,

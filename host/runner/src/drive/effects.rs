@@ -11,6 +11,9 @@ use quorate_ring::NodeId;
 use quorate_schedule::{Effect, JobEnd, JobEvent, MachineEvent, Transition};
 use std::{collections::BTreeSet, sync::Arc};
 
+const NO_LAST_POLL: &str =
+    "cannot check that the restarted nodes are still up: run `quorate health` to see";
+
 /// Records that are written together, and the runs that start once they are on disk. So nodes that
 /// are admitted together wait for the disk once, not once each.
 struct Batch {
@@ -62,8 +65,16 @@ impl Driver {
                 if let Transition::Confirmed { node } = transition {
                     self.remove_fence(node);
                 }
+                if let Some(node) = self.scheduler.job().returned_node(&transition) {
+                    self.own_stops.remove(node);
+                }
+                if let Transition::Healthy { node } = transition {
+                    self.read_marks_before_release(node);
+                }
                 if let Transition::Finished { .. } = transition {
-                    for text in Box::pin(self.withdraw_unused_marks()).await {
+                    let unpolled = self.scheduler.lacks_last_poll().then(|| NO_LAST_POLL.into());
+                    let marks = Box::pin(self.withdraw_unused_marks()).await;
+                    for text in marks.into_iter().chain(unpolled) {
                         batch.records.push(JournalEntry { at, record: Record::Warning { text } });
                     }
                     // No later process removes the fences of a job that has ended.
@@ -105,6 +116,7 @@ impl Driver {
                     self.abort_run(node);
                 }
                 Effect::ReadTopology(nodes) => self.read_topology(&nodes),
+                Effect::ReadMarks => self.read_maintenance_ends(),
                 Effect::Propose => self.request_proposal(),
                 Effect::Finished(end) => job_end = Some(end),
             }

@@ -47,7 +47,7 @@ fn fence_id(topology: &Topology, node: NodeId) -> String {
 
 /// Returns the names under which another job may have fenced a node. The job that brought the node
 /// into the ring knew only its address.
-pub(super) fn possible_fence_ids(topology: &Topology, node: NodeId) -> Vec<String> {
+pub fn possible_fence_ids(topology: &Topology, node: NodeId) -> Vec<String> {
     let known = topology.node(node);
     known.host_id.iter().map(ToString::to_string).chain([known.address.to_string()]).collect()
 }

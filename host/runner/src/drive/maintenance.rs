@@ -8,6 +8,7 @@ use super::{
     other_job_actions::FenceConfig,
 };
 use crate::{
+    host_calls::{DriverMessage, LOCK_TRUST_MS},
     journal_writer::RunnerJournal,
     node_probes::mark_store::{MarkError, MarkStore},
 };
@@ -15,10 +16,13 @@ use quorate_contract::{ArgumentRole, CommandRole};
 use quorate_journal::Record;
 use quorate_ports::{Outcome, RunInput};
 use quorate_ring::{Liveness, NodeId};
-use quorate_schedule::{ChangeKind, MaintenanceMark, MarkEntry, NodePhase};
+use quorate_schedule::{ChangeKind, Impact, JobEvent, MaintenanceMark, MarkEntry, NodePhase};
 use quorate_views::{maintenance_line, maintenance_text};
 use serde_json::Value;
-use std::{collections::BTreeSet, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 use tokio::{sync::watch, time::timeout};
 
 const FAILURE_CODE: &str = "maintenance";
@@ -26,12 +30,17 @@ const FAILURE_CODE: &str = "maintenance";
 const SERVING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The driver's access to the marks.
+#[derive(Default)]
 pub(super) struct MarkAccess {
     /// `None` if the job never logs in to a node.
     place: Option<MarkPlace>,
     /// The nodes that this process has begun to mark.
     begun: BTreeSet<NodeId>,
+    /// The nodes whose lock has not lasted throughout their outage.
+    unlocked: BTreeSet<NodeId>,
     has_down_node: watch::Sender<bool>,
+    /// Makes the watch read the marks at once, and report them.
+    read_now: watch::Sender<()>,
 }
 
 impl MarkAccess {
@@ -40,7 +49,11 @@ impl MarkAccess {
             fences.cloned().map(|FenceConfig { leases, shared_dir, accepts_missing, .. }| {
                 MarkPlace { leases, shared_dir, accepts_missing }
             });
-        Self { place, begun: BTreeSet::new(), has_down_node: watch::Sender::default() }
+        Self { place, ..Self::default() }
+    }
+
+    pub(super) fn note_interruption(&mut self, node: NodeId) {
+        self.unlocked.insert(node);
     }
 }
 
@@ -145,8 +158,12 @@ impl MarkDuty {
             // Somebody may have extended it since the run was interrupted.
             Some(old) if self.is_replay && serial >= self.started_at => old,
             old => {
+                // The checks before the mark's removal go back to its beginning.
+                let since = old.as_ref().map_or(self.started_at, |old| old.since);
                 let old = old.filter(|old| !is_up || !old.is_over(self.started_at));
-                MaintenanceMark::new(old.as_ref(), reason, length_ms, by, self.started_at)
+                let new =
+                    MaintenanceMark::new(old.as_ref(), reason, length_ms, by, self.started_at);
+                MaintenanceMark { since, ..new }
             }
         };
         self.write(serial, Some(mark.clone())).await.map(|()| mark)
@@ -169,7 +186,7 @@ fn with_suffix(outcome: Outcome, suffix: &str) -> Outcome {
 }
 
 impl Driver {
-    fn mark_store(&self) -> Option<MarkStore> {
+    pub(super) fn mark_store(&self) -> Option<MarkStore> {
         Some(self.marks.place.as_ref()?.store(&self.locator))
     }
 
@@ -190,6 +207,9 @@ impl Driver {
     ) -> Option<Box<MarkDuty>> {
         let (job, roles) = (self.scheduler.job(), self.definition.command.roles());
         let (policy, is_down) = (job.policy(), self.is_shown_down(node));
+        if is_down || roles.has(CommandRole::RebootsMachine) {
+            self.marks.unlocked.insert(node);
+        }
         let replacement =
             policy.change.as_ref().filter(|change| change.kind == ChangeKind::Replace);
         let (subject, step) = if roles.has(CommandRole::BeginsMaintenance) {
@@ -215,7 +235,8 @@ impl Driver {
             let was_down = first.status.liveness == Liveness::Down;
             was_down.then_some((node, MarkStep::Remove { is_purpose: false }))?
         } else {
-            (is_down && !is_replay).then_some((node, MarkStep::Respect))?
+            // Without an impact the node stays as it is, and a start has its own check.
+            (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
         };
         Some(Box::new(MarkDuty {
             step,
@@ -244,7 +265,47 @@ impl Driver {
             own: first.ids().filter(|node| self.definition.overrides_mark_of(*node)).collect(),
             announced: first.ids().filter(|node| is_new && was_down(node)).collect(),
             has_down_node: self.marks.has_down_node.subscribe(),
+            read_now: self.marks.read_now.subscribe(),
         })
+    }
+
+    /// Holds all starts until the marks are read again, unless the job's lock has kept everybody
+    /// from marking this node while it was down.
+    pub(super) fn read_marks_before_release(&mut self, node: NodeId) {
+        let job = self.scheduler.job();
+        let started_at = job.nodes().get(&node).and_then(|run| run.started_at).unwrap_or(0);
+        let may_be_marked = self.marks.unlocked.remove(&node)
+            || self.now() > started_at + LOCK_TRUST_MS
+            || self.fence(node).is_none();
+        if may_be_marked
+            && job.policy().impact == Impact::Down
+            && self.marks.read_now.send(()).is_ok()
+        {
+            self.scheduler.await_marks();
+        }
+    }
+
+    /// Tells the scheduler when the nodes were last in maintenance.
+    pub(super) fn read_maintenance_ends(&self) {
+        let (store, topology) = (self.mark_store(), self.locator.topology());
+        let (journal, messages) = (self.journal.clone(), self.messages.clone());
+        tokio::spawn(async move {
+            let mut entries = BTreeMap::new();
+            if let Some(store) = store {
+                match store.read().await {
+                    Ok(read) => entries = read,
+                    Err(why) => journal.write_later(Record::Warning { text: why.to_string() }),
+                }
+            }
+            // The serial of an entry is the time of its job.
+            let end = |node| {
+                let entry = entries.get(topology.node(node).host_id.as_ref()?.as_str())?;
+                Some((node, if entry.mark.is_some() { u64::MAX } else { entry.serial }))
+            };
+            let ends = topology.ids().filter_map(end).collect();
+            // The job may be over.
+            let _ = messages.send(DriverMessage::Event(JobEvent::MarksRead(ends)));
+        });
     }
 
     /// Tells the watch whether a node is down that the job has not stopped.

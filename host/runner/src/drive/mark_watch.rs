@@ -2,8 +2,9 @@
 //! up: it may have started at boot, and its operator may switch it off again.
 //!
 //! The watch begins with each check for other jobs, whose answers bring the marks along. While the
-//! job has the lease, only a down node can get a mark. So the watch reads again only while a node
-//! is down or marked. Those reads also refill the holders that the job reboots.
+//! job has the lease, only a down node without its node lock can get a mark. So the watch reads
+//! again only while a node is down or marked, and before the job releases a node whose lock has
+//! lapsed. Those reads also refill the holders that the job reboots.
 use crate::{
     host_calls::DriverMessage,
     journal_writer::RunnerJournal,
@@ -62,6 +63,8 @@ pub(super) struct MarkWatch {
     pub(super) is_required: bool,
     /// A node is down that the job has not stopped.
     pub(super) has_down_node: watch::Receiver<bool>,
+    /// Changes when the job waits for a new reading.
+    pub(super) read_now: watch::Receiver<()>,
 }
 
 impl MarkWatch {
@@ -98,11 +101,15 @@ impl MarkWatch {
                 // The job may be over.
                 let _ = self.messages.send(DriverMessage::Marked(self.check, nodes));
             }
-            sleep(POLL_INTERVAL).await;
-            if marks.as_ref().is_some_and(BTreeMap::is_empty)
-                && self.has_down_node.wait_for(|has_down_node| *has_down_node).await.is_err()
-            {
-                return;
+            let is_quiet = marks.as_ref().is_some_and(BTreeMap::is_empty);
+            let next_poll = async {
+                sleep(POLL_INTERVAL).await;
+                !is_quiet
+                    || self.has_down_node.wait_for(|has_down_node| *has_down_node).await.is_ok()
+            };
+            tokio::select! {
+                is_due = next_poll => if !is_due { return },
+                Ok(()) = self.read_now.changed() => reported = None,
             }
         }
     }

@@ -6,8 +6,8 @@ use super::{Driver, instruction_intake::ABORT_POLL_INTERVAL, service_stage::coun
 use crate::{
     action_io::output_storage::RunOutputs,
     host_calls::{
-        ActionBuilder, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess, NodeCalls,
-        NodeRunConfig, RunState, connection_release::ConnectionRelease,
+        ActionBuilder, CheckedRun, DriverLink, DriverMessage, EXIT_GRACE, JobResources, NodeAccess,
+        NodeCalls, NodeRunConfig, RunState, connection_release::ConnectionRelease,
     },
     locate::locator::new_host_keys,
     observe::claim_readings::ClaimReadings,
@@ -21,7 +21,7 @@ use quorate_journal::{
     ExecutionSite, Record, RunHistory, RunSettings, RunStart, coverage::JobStores,
 };
 use quorate_ports::{HostCalls as _, Outcome, RunInput, STUBS_VERSION};
-use quorate_ring::NodeId;
+use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{Impact, JobEvent, NodePhase, Policy, Transition};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, atomic::Ordering};
@@ -107,6 +107,7 @@ impl Driver {
         if let Some(unsettled) = self.unsettled.get(&node) {
             unsettled.begin_replay(attempt);
         }
+        self.marks.note_interruption(node);
         let calls = self.node_calls(node, attempt, &start.node);
         if let Some(Ok(replicas)) =
             history.held_claim().map(|claim| calls.claims.register_claim(claim))
@@ -168,7 +169,8 @@ impl Driver {
                 calls.login_slot().take().await;
             }
             let run = async {
-                let run = async { command.run(input, calls.clone()).await };
+                let run =
+                    async { calls.check_outcome(command.run(input, calls.clone()).await).await };
                 let Some(duty) = mark_duty else { return run.await };
                 match Box::pin(duty.around(run)).await {
                     Ok(outcome) => outcome,
@@ -333,9 +335,29 @@ impl Driver {
             machines: self.machines.clone(),
             forgets: self.cleanup_tasks.clone(),
             handed_on: unsettled,
+            checked_run: self.checked_run(node, facts, builder.fence.is_some()),
         };
         let process = self.process_watch(node, Expectation::Started);
         NodeCalls::new(access, link, settings, builder, process, resources)
+    }
+
+    /// Returns the inputs of the checks of a run's stops and starts, if any apply.
+    fn checked_run(&self, node: NodeId, facts: &NodeFacts, has_lock: bool) -> Option<CheckedRun> {
+        let config = self.deps.step_checks.clone()?;
+        let mut intent = self.definition.node_intent(node)?;
+        intent.allows_long_down |= config.allows_long_down;
+        let first = self.definition.topology.nodes.get(node.index());
+        Some(CheckedRun {
+            config,
+            intent,
+            own_stops: self.own_stops.clone(),
+            marks: self.mark_store(),
+            service: self.definition.service_template().and_then(shlex::split).unwrap_or_default(),
+            takes_down: self.scheduler.job().policy().impact == Impact::Down,
+            has_lock,
+            was_up: facts.state.0.starts_with('U'),
+            is_warned: first.is_some_and(|first| first.status.liveness == Liveness::Down),
+        })
     }
 
     /// Aborts a run that has timed out, once its action has had time to end and report that.

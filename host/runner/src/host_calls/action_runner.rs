@@ -16,6 +16,7 @@ use super::{
     node_access::NodeAccess,
     reboot_wait::{RebootOutcome, wait_for_reboot},
     state::{ActionCall, CallStep, RunState},
+    step_checks::StepChecks,
     terminate_actions::ActionTerminator,
     unsettled_actions::UnsettledActions,
 };
@@ -108,6 +109,7 @@ pub(crate) struct ActionRunner {
     pub(super) log: Arc<CallLog>,
     pub(crate) builder: ActionBuilder,
     pub(super) admission: AdmissionControl,
+    pub(crate) checks: Option<StepChecks>,
     pub(super) terminator: ActionTerminator,
     pub(super) claims: Arc<ReplicaClaims>,
     pub(crate) handed_on: Arc<UnsettledActions>,
@@ -247,6 +249,11 @@ impl ActionRunner {
                 return Ok(TryOutcome::NoAction(error));
             }
         }
+        if let Some(checks) = self.checks.as_ref().filter(|_| open.is_none())
+            && let Err(refusal) = Box::pin(checks.before_action(input.ordinal, work, &target)).await
+        {
+            return Ok(TryOutcome::NoAction(refusal));
+        }
         let discard: Arc<dyn NodeOutput> = Arc::new(DiscardedOutput);
         let output = if work.internal { &discard } else { self.access.outputs.open().await };
         match open {
@@ -332,6 +339,7 @@ impl ActionRunner {
                 boot: boot.clone(),
                 output_lengths,
                 takes_node_down: work.on_lost == OnLost::Expected,
+                before_stop: self.checks.as_ref().and_then(|checks| checks.stop_record(work)),
             })),
         });
         let past = PastAction {

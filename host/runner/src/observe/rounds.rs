@@ -14,7 +14,7 @@ use crate::{
     observe::schema_reader::SchemaReader,
 };
 use quorate_ports::{Clock, Cluster, ClusterError, ClusterErrorKind, OwnState};
-use quorate_ring::{NodeId, RingMember, Topology};
+use quorate_ring::{Address, NodeId, RingMember, Topology};
 use quorate_schedule::{
     LivenessState, RingView, Round, RoundCost, RoundQuery, RoundRequest, RoundWait,
 };
@@ -200,6 +200,10 @@ impl RoundCollector {
         let sources = if blind { &self.request.subjects } else { &self.request.observers };
         let schema_read = self.rounds.schema_reader.clone().read(sources.clone());
         self.tasks.spawn(async move { RoundAnswer::Schema(schema_read.await) });
+        if let Some(source) = sources.first().copied().filter(|_| self.request.reads_gossip) {
+            let rounds = self.rounds.clone();
+            self.tasks.spawn(async move { RoundAnswer::Gossip(rounds.gossip(source).await) });
+        }
         // One gauge of a node at a time: each may be a JVM there, and would slow the node's view.
         let mut node_locks: BTreeMap<NodeId, Arc<tokio::sync::Mutex<()>>> = BTreeMap::new();
         for (id, gauge) in self.request.gauges.clone() {
@@ -444,6 +448,7 @@ impl RoundCollector {
             mut generations,
             measured,
             view_times,
+            gossip,
             ..
         } = self.answers;
         let schema = schema.map(|(source, report)| {
@@ -455,6 +460,9 @@ impl RoundCollector {
                 &report,
             )
         });
+        let node_at = |address| addresses.values().find_map(|nodes| nodes.get(&address));
+        let of_node = |(address, generation)| Some((*node_at(address)?, generation));
+        let peer_generations = gossip.into_iter().filter_map(of_node).collect();
         let starters = self.request.starters.iter();
         let generations = starters.map(|node| (*node, or_late(generations.remove(node)))).collect();
         views.sort_by_key(|view| view.observer);
@@ -470,6 +478,7 @@ impl RoundCollector {
             schema_error,
             subjects,
             generations,
+            peer_generations,
             measured,
             cost,
         };
@@ -524,6 +533,10 @@ impl RoundRunner {
     ) -> Result<(RingView, Arc<NodesByAddress>), ClusterError> {
         let members = self.locator.ring_members(observer).await?;
         Ok(self.matcher.view(observer, &members))
+    }
+
+    async fn gossip(&self, observer: NodeId) -> Result<Vec<(Address, u64)>, ClusterError> {
+        self.cluster.generations(&self.locator.locate(observer).await?).await
     }
 
     async fn queries_for(&self, node: NodeId) -> Result<NodeQueries<'_>, ClusterError> {

@@ -88,7 +88,7 @@ impl Leases for FakeLeases {
             self.trace.push(format!("checked {}", node.key));
             let actions =
                 self.runs.lock().unwrap().get(&node.key.0).cloned().unwrap_or(Ok(Vec::new()))?;
-            Ok(quorate_ports::KnownWork { actions, marks: Vec::new() })
+            Ok(quorate_ports::KnownWork { actions, ..Default::default() })
         })
     }
 

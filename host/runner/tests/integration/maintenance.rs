@@ -63,7 +63,7 @@ impl Leases for Holders {
         _: bool,
     ) -> Answer<'_, KnownWork> {
         let marks = self.entries.lock().unwrap().get(&number(node)).cloned().unwrap_or_default();
-        Box::pin(ready(Ok(KnownWork { actions: Vec::new(), marks })))
+        Box::pin(ready(Ok(KnownWork { marks, ..KnownWork::default() })))
     }
     fn acquire(&self, node: &NodeHost, _: &Lease) -> Answer<'_, LeaseResponse> {
         Box::pin(ready(mine(number(node))))

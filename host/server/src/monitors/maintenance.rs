@@ -85,10 +85,9 @@ impl MarkCache {
         let mark = |node: ProbeTarget| Some((node.address, entries.remove(&node.host_id)?.mark?));
         let marks = prober.nodes().into_iter().filter_map(mark).collect();
         *lock(&self.marks) = Some(marks);
-        match removal {
-            Some(entry) => store.write(entry).await.map_err(EngineError::unreadable),
-            None => Ok(()),
-        }
+        let Some(entry) = removal else { return Ok(()) };
+        Box::pin(prober.check_unmark(request.node, now)).await?;
+        store.write(entry).await.map_err(EngineError::unreadable)
     }
 }
 

@@ -24,7 +24,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: vec![CHECK.into()],
         programs: vec!["date".into(), "service".into()],
         help: help(),
-        roles: Some(Vec::new()),
+        roles: Some(vec![quorate_sdk::CommandRole::ChangesConfiguration]),
         ..quorate_sdk::manifest(
             "configure",
             env!("CARGO_PKG_VERSION"),

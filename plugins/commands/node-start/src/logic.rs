@@ -1,6 +1,6 @@
-//! The steps of `node-start`. The host checks the node's downtime before them, and removes its mark
-//! afterwards.
-use quorate_lifecycle::{Paths, require_no_start_limit};
+//! The steps of `node-start`. The host checks the node's condition before its start, and again
+//! before it removes the mark.
+use quorate_lifecycle::Paths;
 use quorate_sdk::{
     Args, ArgumentKind, CommandHelp, CommandRole, Failure, Files, Healthy, HelpGroup, Host, Impact,
     Manifest, Node, NodeFactsExt, Nodetool, Outcome, PlanContext, PlanDocument, Script, Shell,
@@ -64,9 +64,15 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     node: &Node<H>,
     args: &Args,
 ) -> Result<Outcome, Failure> {
-    if node.context().stage == UNMARK || node.facts().is_up() {
+    // The ring shows a node as up for some seconds after its death.
+    let fresh = node.refresh();
+    let is_starting = match &fresh {
+        Ok(facts) => facts.live.as_ref().and_then(|live| live.mode.as_deref()) == Some("STARTING"),
+        Err(failure) => failure.extra.gate.as_deref() == Some("starting"),
+    };
+    if node.context().stage == UNMARK || node.facts().is_up() && fresh.is_ok() && !is_starting {
         // An interrupted stop may have closed the CQL port. Some nodes keep it closed on purpose.
-        if node.refresh().ok().and_then(|facts| facts.live?.serving) == Some(false) {
+        if fresh?.live.and_then(|live| live.serving) == Some(false) {
             let key = &node.facts().key;
             node.warn(&format!("if it should accept clients, run `quorate restart --node {key}`"));
             return Ok(Outcome::done("was up already, but accepts no clients"));
@@ -74,12 +80,7 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
         return Ok(Outcome::done("was up already"));
     }
     check_may_start(node)?;
-    check_start_limits(node, args)?;
     // It may have begun to start at boot, and a large commit log takes long to replay.
-    let is_starting = match node.refresh() {
-        Ok(facts) => facts.live.and_then(|live| live.mode).as_deref() == Some("STARTING"),
-        Err(failure) => failure.extra.gate.as_deref() == Some("starting"),
-    };
     if !is_starting {
         let service = Service::read(args)?;
         // A start does nothing to a drained process, or to a unit that has missed a crash.
@@ -89,24 +90,6 @@ pub fn run<H: Host + Files + Nodetool + Script + Shell>(
     node.progress("waiting until healthy");
     let healthy = node.wait(Healthy, args.duration_ms("wait-timeout")?)?;
     Ok(Outcome::done(format!("started, healthy after {} s", healthy.waited_ms.div_ceil(1000))))
-}
-
-/// Refuses a node that another job has blocked. A limit binds Cassandra even if this login cannot
-/// read it, so that is only a warning.
-fn check_start_limits<H: Host + Files + Script>(
-    node: &Node<H>,
-    args: &Args,
-) -> Result<(), Failure> {
-    let checked = Paths::find_stopped(node, args.text("conf-dir")?).and_then(|paths| {
-        require_no_start_limit(node.host(), &format!("{}/cassandra-env.sh", paths.conf_dir))
-    });
-    match checked {
-        Err(failure) if failure.code != "refused" => {
-            node.warn(&format!("cannot check whether a job has blocked the start: {failure}"));
-            Ok(())
-        }
-        checked => checked,
-    }
 }
 
 #[cfg(test)]
@@ -145,10 +128,9 @@ mod tests {
         let live = Some(LiveFacts { generation: None, serving: None, mode, boot: None }.into());
         for answer in [Reply::Error(silent), Reply::Node(NodeFacts { live, ..facts("UN") })] {
             let host = Scripted::new([
+                ("refresh n1", answer),
                 ("refresh n1", error("nodetool")),
                 ("topology", topology([facts("DN")])),
-                ("script [] paths  stopped", error("transport")),
-                ("refresh n1", answer),
                 ("wait healthy", Reply::Node(facts("UN"))),
             ]);
             let outcome = run(&host.node_in(START, "DN"), &args([]));
@@ -157,8 +139,15 @@ mod tests {
     }
 
     #[test]
+    fn silent_node_is_not_reported_as_up() {
+        let silent = Reply::Error(CallError::new("nodetool", "Connection refused"));
+        let node = Scripted::new([("refresh n1", silent)]).node_in(UNMARK, "UN");
+        assert_eq!(run(&node, &args([])).unwrap_err().code, "nodetool");
+    }
+
+    #[test]
     fn joining_node_is_refused() {
-        let node = Scripted::new([]).node_in(START, "DJ");
+        let node = Scripted::new([("refresh n1", Reply::Node(facts("DJ")))]).node_in(START, "DJ");
         assert_eq!(run(&node, &args([])).unwrap_err().code, "refused");
     }
 }

@@ -42,7 +42,10 @@ pub fn manifest() -> Manifest {
             Permission::ReportRepairs,
         ],
         help: help(),
-        roles: Some(vec![quorate_sdk::CommandRole::Irreversible]),
+        roles: Some(vec![
+            quorate_sdk::CommandRole::Irreversible,
+            quorate_sdk::CommandRole::ReplacesData,
+        ]),
         ..quorate_sdk::manifest("restore-node", env!("CARGO_PKG_VERSION"), summary, Impact::Down)
     }
 }

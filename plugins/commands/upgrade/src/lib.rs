@@ -21,4 +21,9 @@ mod yaml;
 pub use permissions::UpgradeHost;
 pub use stages::{manifest, plan, run};
 
-quorate_sdk::export_command!(manifest: manifest, plan: plan, run: run);
+quorate_sdk::export_command!(
+    manifest: manifest,
+    plan: plan,
+    run: run,
+    optional_jmx: [quorate_lifecycle::beans::STORAGE_SERVICE],
+);

@@ -23,7 +23,7 @@ pub fn manifest() -> Manifest {
         programs: vec!["date".into(), "service".into()],
         help: help(),
         no_canary: Some("an upgrade always does one node first, and then pauses".into()),
-        roles: Some(Vec::new()),
+        roles: Some(vec![quorate_sdk::CommandRole::ChangesConfiguration]),
         ..quorate_sdk::manifest(
             "upgrade",
             env!("CARGO_PKG_VERSION"),

@@ -121,7 +121,8 @@ list_directory() {
 list_actions() {
   for fenced in $kinds; do
     for entry in "$commons/$fenced",*; do
-      if counts "$entry" && runs; then say "running ${entry##*/}"; fi
+      counts "$entry" || continue
+      if runs; then say "running ${entry##*/}"; else say "locked ${entry##*/}"; fi
     done
   done
   list_marks

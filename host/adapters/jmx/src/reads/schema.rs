@@ -20,13 +20,20 @@ pub(crate) async fn read(node: &NodeBeans) -> ReadResult<(SchemaReport, Vec<Addr
     Ok((SchemaReport { versions, releases, metadata_members: None, cluster }, unreachable))
 }
 
+/// Returns the equivalent of `nodetool gossipinfo`.
+pub(crate) async fn gossip(
+    node: &NodeBeans,
+) -> ReadResult<BTreeMap<Address, parse::GossipEndpoint>> {
+    let name =
+        if node.is_before((4, 0)) { "AllEndpointStates" } else { "AllEndpointStatesWithPort" };
+    // nodetool prints this text as a line.
+    let as_printed = |text: &JavaValue| parse::gossipinfo(&format!("{}\n", text.as_text()?)).ok();
+    node.attribute(FAILURE_DETECTOR, name).await?.convert(as_printed)
+}
+
 async fn releases(node: &NodeBeans) -> ReadResult<NodesByVersion> {
     if node.is_before((4, 0)) {
-        let gossip = node.attribute(FAILURE_DETECTOR, "AllEndpointStates").await?;
-        // nodetool prints this text as a line.
-        let as_printed =
-            |text: &JavaValue| parse::gossipinfo(&format!("{}\n", text.as_text()?)).ok();
-        return Ok(parse::gossip_releases(&gossip.convert(as_printed)?));
+        return Ok(parse::gossip_releases(&gossip(node).await?));
     }
     let mut releases =
         node.attribute(GOSSIPER, "ReleaseVersionsWithPort").await?.convert(by_version)?;

@@ -133,6 +133,9 @@ impl Suspect<'_> {
             Some(false) => diagnosis.doubt("its data directories are empty, or not mounted"),
             None => diagnosis.doubt("cannot read its data directories; check conf-dir and sudo"),
         }
+        if facts.is_blocked {
+            diagnosis.doubt("an unfinished job has blocked its start");
+        }
         check_resources(facts, &mut diagnosis);
         if facts.has_data != Some(false) {
             diagnosis.request = self.restart(command, &mut diagnosis);

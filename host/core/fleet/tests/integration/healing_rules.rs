@@ -112,6 +112,7 @@ fn start_stopped_needs_no_process_but_data_disk_and_memory() {
     assert_doubt(with(MachineFacts { disk: scarce, ..STOPPED }), "disk has only 4 %");
     assert_doubt(with(MachineFacts { memory: scarce, ..STOPPED }), "4 % of the memory");
     assert_doubt(with(MachineFacts { lacks_a_directory: true, ..STOPPED }), "not mounted");
+    assert_doubt(with(MachineFacts { is_blocked: true, ..STOPPED }), "blocked its start");
     assert_doubt(with(MachineFacts { has_data: None, ..STOPPED }), "cannot read its data");
 }
 

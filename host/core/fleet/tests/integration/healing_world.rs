@@ -22,6 +22,7 @@ pub(crate) const STOPPED: MachineFacts = MachineFacts {
     has_process: Some(false),
     has_data: Some(true),
     lacks_a_directory: false,
+    is_blocked: false,
     disk: HALF_FREE,
     memory: HALF_FREE,
 };

@@ -178,9 +178,10 @@ fn script_keeps_every_check_and_relaxes_none() {
 }
 
 /// The roles that need no grant of their own, with the reason. Those of arguments begin with `--`.
-const WITHOUT_GRANT: [(&str, &str); 13] = [
+const WITHOUT_GRANT: [(&str, &str); 14] = [
     ("reboots-machine", "It only adds a refusal. The screen shows it, and its loss is a change."),
     ("irreversible --makes-copy", "A plugin could leave out both. The screen shows their effects."),
+    ("replaces-data changes-configuration", "The deed needs an import. The screen shows them."),
     ("repair", "It gives a warning and a share of a server's tasks; reports need a grant."),
     ("health-check", "It can only hold a job, in stages without impact. The screen shows it."),
     ("--service --conf-dir --store", "The value is the operator's, and using it needs an import."),

@@ -196,6 +196,7 @@ fn action(view: &JobView) -> ActionId {
 fn start_action(view: &mut JobView, at: u64, takes_node_down: bool) {
     let (call, boot, output_lengths) = (1, BootId::default(), [0, 0]);
     let details = ActionDetails {
+        before_stop: None,
         call,
         request: RecordValue::Inline(CallRequest::Now),
         boot,

@@ -105,6 +105,7 @@ impl Job {
         let non_target = if let Transition::StageStarted { nodes } = transition {
             nodes.iter().find(|id| !self.targets.contains(id) || self.next_stage().is_none())
         } else if let Transition::StageReassigned { other, .. }
+        | Transition::AfterRestart { node: other, .. }
         | Transition::Machine { node: other, .. } = transition
         {
             Some(other).filter(|id| !self.targets.contains(id))

@@ -332,6 +332,7 @@ impl Scheduler {
     }
 
     fn finish_if_done(&mut self, now: u64) {
+        self.observed.restarts.withdraw_last_poll();
         if self.give_up_after_cancel(now)
             || are_runs_stuck(&self.job, &self.readmissions, &self.claims, &self.holds)
         {
@@ -365,6 +366,9 @@ impl Scheduler {
                 return;
             };
             self.stop(StopCause::CheckFailed(problem), now);
+        }
+        if self.observed.restarts.holds_end(&self.job) {
+            return;
         }
         let end = current_end(&self.job);
         self.record(Transition::Finished { end: end.clone() }, now);

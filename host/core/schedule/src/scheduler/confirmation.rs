@@ -133,6 +133,11 @@ impl Watchlist {
         self.watched.values_mut().for_each(|(_, streak)| *streak = None);
     }
 
+    /// Returns the gossip generation with which the node's gates hold.
+    pub(super) fn generation(&self, node: NodeId) -> Option<u64> {
+        self.watched.get(&node)?.1?.generation
+    }
+
     pub(super) fn newest_watched_at(&self) -> Option<u64> {
         self.watched.values().map(|(since, _)| *since).max()
     }

@@ -51,6 +51,9 @@ pub enum JobEvent {
     OtherActions(BTreeSet<NodeId>),
     /// The nodes in maintenance. They count as out, even while they are up.
     Marked(BTreeSet<NodeId>),
+    /// The answer to [`Effect::ReadMarks`]: the end of each node's newest maintenance, which is
+    /// `u64::MAX` while that lasts.
+    MarksRead(BTreeMap<NodeId, u64>),
     /// Journalling the node's start took too long, and nothing has reached the node. It waits
     /// again.
     Requeued(NodeId),
@@ -119,6 +122,8 @@ pub enum Effect {
     GiveUp(NodeId),
     /// Read the topology again from one of these nodes.
     ReadTopology(Vec<NodeId>),
+    /// Read the maintenance marks, and answer with [`JobEvent::MarksRead`].
+    ReadMarks,
     /// Ask the strategy's component.
     Propose,
     /// The job has finished.

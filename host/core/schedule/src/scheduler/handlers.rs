@@ -5,6 +5,7 @@ use super::{
     change_rules::may_still_appear,
     confirmation::{RoundEvidence, RoundVerdict, sees_all_peers},
     events::{Effect, JobEvent},
+    restart_watch::state_at_confirmation,
     stage_gap::retries_on_other_node,
     topology_updates::{
         TopologyCheck, departed_nodes, foreign_cluster_error, newly_exposed_keyspace,
@@ -74,6 +75,9 @@ impl Scheduler {
             JobEvent::RoundFailed(reason) => self.on_round_failed(reason, now),
             JobEvent::ObserversDown(nodes) => {
                 let reason = observers_down_text(self.job.topology(), &nodes);
+                if self.observed.restarts.note_down(&self.job, &nodes) {
+                    self.effects.push_back(Effect::ReadMarks);
+                }
                 self.observed.history.note_failure(nodes.clone(), now);
                 self.hold_without_round(GateFailure::ObserversDown(nodes), reason, now);
             }
@@ -106,6 +110,11 @@ impl Scheduler {
             JobEvent::ContinuedWithoutGuard(node) => self.readmissions.readmit(node, now),
             JobEvent::OtherActions(nodes) => self.observed.other_actions.end_check(nodes, now),
             JobEvent::Marked(nodes) => self.observed.other_actions.set_marked(nodes),
+            JobEvent::MarksRead(marked_until) => {
+                for (node, state) in self.observed.restarts.explain(&self.job, &marked_until) {
+                    self.record(Transition::AfterRestart { node, state }, now);
+                }
+            }
             JobEvent::ClaimRequested(node, replicas) => self.claims.request(node, replicas),
             JobEvent::ClaimReleased(node, rest_ms) => {
                 self.claims.release(node, now.saturating_add(rest_ms))
@@ -137,10 +146,14 @@ impl Scheduler {
     }
 
     fn on_round(&mut self, round: Round, now: u64) {
-        // The round belongs to the previous stage.
+        // Such a round is the job's last poll, or belongs to the previous stage.
         if !self.job.policy().observes() {
+            if self.observed.restarts.is_last() {
+                self.judge_restarted_nodes(&round, now);
+            }
             return;
         }
+        self.judge_restarted_nodes(&round, now);
         // The pause before this round was planned with the length of the one before it.
         let evidence = RoundEvidence::new(&self.job, &round, self.observed.history.duration_ms());
         self.apply_round(&round, now);
@@ -151,6 +164,16 @@ impl Scheduler {
             self.start_allowed(now);
         }
         self.confirm_watched(&round, &evidence, now);
+    }
+
+    fn judge_restarted_nodes(&mut self, round: &Round, now: u64) {
+        let is_reading_marks = self.observed.restarts.awaits_marks();
+        for (node, state) in self.observed.restarts.judge(&self.job, round) {
+            self.record(Transition::AfterRestart { node, state }, now);
+        }
+        if self.observed.restarts.awaits_marks() && !is_reading_marks {
+            self.effects.push_back(Effect::ReadMarks);
+        }
     }
 
     /// Applies a round's observations of the cluster.
@@ -231,7 +254,12 @@ impl Scheduler {
         let has_left =
             self.job.awaits_departure(node) && self.job.phase(node) == Some(NodePhase::Confirming);
         if has_left || ended && stable_ms >= self.job.policy().stable_ms {
+            let restart = state_at_confirmation(&self.job, node, self.watchlist.generation(node));
             self.watchlist.remove(node);
+            // A crash between the two records must not end the watch.
+            if let Some(state) = restart {
+                self.record(Transition::AfterRestart { node, state }, now);
+            }
             self.record(Transition::Confirmed { node }, now);
             self.propose_if_dynamic();
             return true;
@@ -247,6 +275,7 @@ impl Scheduler {
 
     /// Resets every healthy streak with `gate`, and holds every start for `reason`.
     fn hold_without_round(&mut self, gate: GateFailure, reason: String, now: u64) {
+        self.observed.restarts.note_failed_round();
         self.watchlist.reset_streaks();
         let watched: Vec<_> = self.watchlist.nodes().copied().collect();
         for node in watched {

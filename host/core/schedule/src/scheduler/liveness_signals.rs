@@ -1,5 +1,6 @@
 //! The scheduler's side of the liveness monitor: which nodes to monitor between rounds, and which
 //! times their signals cover.
+use super::restart_watch::latest_restarts;
 use crate::{Gate, Job, LivenessState, NodePhase, pick_observers};
 use alloc::collections::{BTreeMap, BTreeSet};
 use quorate_ring::{Liveness, NodeId};
@@ -69,6 +70,7 @@ impl LivenessSignals {
         if self.liveness.is_working() {
             connections.extend(near_coming_starts(job));
             connections.extend(job.out_nodes());
+            connections.extend(latest_restarts(job));
             // The port of a node that joins or leaves is closed by plan.
             let leaves = |id: NodeId| {
                 job.departure().is_some_and(|it| it.departing_node(id) == Some(id))

@@ -2,7 +2,8 @@
 use super::{
     check_results::CheckResults, generations::Generations, liveness_signals::LivenessSignals,
     neighbour_gauges::NeighbourGauges, other_actions::OtherActions, readmissions::Readmissions,
-    round_age::RoundFreshness, round_history::RoundHistory, topology_updates::TopologyReads,
+    restart_watch::RestartWatch, round_age::RoundFreshness, round_history::RoundHistory,
+    topology_updates::TopologyReads,
 };
 use crate::{HoldReason, Job, LivenessState, Suspicion, Transition};
 use alloc::collections::BTreeMap;
@@ -19,6 +20,7 @@ pub(super) struct Observations {
     pub(super) gauges: NeighbourGauges,
     pub(super) checks: CheckResults,
     pub(super) other_actions: OtherActions,
+    pub(super) restarts: RestartWatch,
 }
 
 impl Observations {
@@ -41,6 +43,9 @@ impl Observations {
         };
         if let Some(what) = self.monitor.liveness().alarm_since(queried_at) {
             return Some(HoldReason::Alarm(what.into()));
+        }
+        if let Some(reason) = self.restarts.hold(job) {
+            return Some(reason);
         }
         let fresh =
             self.rounds.is_fresh(job, now - self.monitor.round_age_grace_ms(queried_at, now))

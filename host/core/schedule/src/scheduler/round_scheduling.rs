@@ -43,8 +43,13 @@ impl RoundPlanner<'_> {
     }
 
     fn wanted_round_at(&self, now: u64) -> Option<u64> {
-        if !self.job.policy().observes() || self.job.end().is_some() {
+        if self.job.end().is_some() {
             return None;
+        }
+        if !self.job.policy().observes() {
+            let restarts = &self.observed.restarts;
+            let at = if restarts.failed_polls() > 0 { self.round_pause_end() } else { now };
+            return restarts.needs_last_poll(self.job).then_some(at);
         }
         if self.watchlist.is_empty() && !self.wants_views() {
             return None;
@@ -116,6 +121,7 @@ impl RoundPlanner<'_> {
             observers: self.round_observers(&down),
             subjects,
             starters,
+            reads_gossip: false,
             needs_views: views || !steady.is_empty(),
             steady,
             queries: self.job.policy().all_gates().flat_map(Gate::queries).copied().collect(),
@@ -232,6 +238,7 @@ impl RoundPlanner<'_> {
 
     pub(super) fn needs_fresh_round(&self) -> bool {
         self.holds.values().any(|reason| matches!(reason, HoldReason::NoFreshRound))
+            || self.observed.restarts.needs_last_poll(self.job)
     }
 
     /// Returns `true` if a node's hold may have changed without this job doing anything.
@@ -245,6 +252,7 @@ impl RoundPlanner<'_> {
             .nodes()
             .any(|id| self.job.awaits_departure(*id) || may_have_left(self.job, *id));
         self.needs_fresh_round()
+            || self.observed.restarts.is_last()
             || may_serve_again
             || awaits_departure
             || self.holds.values().any(by_cluster)

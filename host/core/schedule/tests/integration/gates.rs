@@ -225,6 +225,7 @@ fn round(views: &[(u32, &[(u32, &str)])], own: &[(u32, &str)], serving: bool) ->
         streams: Vec::new(),
     };
     Round {
+        peer_generations: Default::default(),
         cost: Default::default(),
         measured: BTreeMap::new(),
         schema_error: None,
@@ -389,6 +390,7 @@ fn late_answer_keeps_stable_time() {
     world.advance(4_000);
     assert!(world.job().nodes()[&NodeId(0)].healthy_at.is_some());
     let slow = Round {
+        peer_generations: BTreeMap::new(),
         cost: Default::default(),
         schema_error: None,
         measured: BTreeMap::new(),

@@ -43,7 +43,8 @@ fn monitor_confirms_node_after_one_round() {
         let healthy_at = world.job().nodes()[&NodeId(node)].healthy_at.unwrap();
         assert_eq!(world.started_at(node + 1), Some(healthy_at + 5_000));
     }
-    assert_eq!(world.rounds, 4);
+    // One round precedes the first start, and one the end.
+    assert_eq!(world.rounds, 5);
 }
 
 #[test]

@@ -12,6 +12,7 @@ fn worst_status_prefers_down_and_includes_own_view() {
         shape: RingShape::default(),
     };
     let round = |views: Vec<RingView>| Round {
+        peer_generations: Default::default(),
         cost: Default::default(),
         started_at: 0,
         queried_at: 0,

@@ -8,7 +8,7 @@ use PluginEffect::*;
 use quorate_contract::{ArgumentRole, ClusterChange, CommandRole, Manifest, Permission};
 use std::collections::{BTreeMap, BTreeSet};
 
-const COMMAND_ROLES: [(CommandRole, PluginEffect); 9] = [
+const COMMAND_ROLES: [(CommandRole, PluginEffect); 11] = [
     (CommandRole::BeginsMaintenance, Grant(Permission::BeginMaintenance)),
     (CommandRole::EndsMaintenance, Grant(Permission::EndMaintenance)),
     (CommandRole::Backup, Grant(Permission::ReportBackups)),
@@ -18,6 +18,8 @@ const COMMAND_ROLES: [(CommandRole, PluginEffect); 9] = [
     (CommandRole::Irreversible, Irreversible),
     (CommandRole::Irreversible, SkipsSavedChecks),
     (CommandRole::RebootsMachine, RebootsMachines),
+    (CommandRole::ReplacesData, StartsEmptyNodes),
+    (CommandRole::ChangesConfiguration, SkipsStartCheck),
 ];
 
 /// Each row ends with the text that follows the flag. `plugins.lock` stores that of a grant.
@@ -52,6 +54,10 @@ pub enum PluginEffect {
     DryRunStages,
     /// Stages with less impact than the manifest's.
     LighterStages,
+    /// Its nodes may start without their data.
+    StartsEmptyNodes,
+    /// The present files of its nodes are not judged before a stop.
+    SkipsStartCheck,
     /// The host refuses its own machine as a target.
     RebootsMachines,
     /// A protected cluster asks for consent.
@@ -87,6 +93,8 @@ impl PluginEffect {
             }
             DryRunStages => "runs these stages in a dry run, which trusts them to change nothing",
             LighterStages => "can run these stages without the quorum check",
+            StartsEmptyNodes => "can start a node whose data directories are empty",
+            SkipsStartCheck => "can stop a node whose present configuration would not start",
             RebootsMachines => "counts as a reboot, so quorate refuses its own machine as a target",
             Irreversible => "counts as irreversible, so a protected cluster asks",
             MakesCopy => "does not count as irreversible with these flags",

@@ -80,6 +80,7 @@ fn steps() -> Vec<Transition> {
         Transition::Unconfirmed { node: NODE, gate: gate.clone() },
         Transition::Healthy { node: NODE },
         Transition::Confirmed { node: NODE },
+        Transition::AfterRestart { node: NODE, state: quorate_schedule::RestartState::Released },
         Transition::Started { node: NodeId(1), attempt: 1, generation: None },
         Transition::TimedOut { node: NodeId(1), limit_ms: 600_000, gate: Some(gate.clone()) },
         Transition::Retried { node: NodeId(1) },
@@ -102,6 +103,7 @@ fn steps() -> Vec<Transition> {
             | Transition::Started { .. }
             | Transition::Ended { .. }
             | Transition::Confirmed { .. }
+            | Transition::AfterRestart { .. }
             | Transition::TimedOut { .. }
             | Transition::GivenUp { .. }
             | Transition::Retried { .. }

@@ -1,5 +1,5 @@
 //! Runs `machine.sh` on a node, and parses its answers.
-use crate::installation::{Installation, NodeShell, script_query};
+use crate::installation::{Installation, NodeShell, Search, script_query};
 use quorate_ports::TransportError;
 use quorate_runner::ProcessSample;
 use quorate_views::{DiskUse, NodeLog, NodeReading, ProcessTraces, SnapshotUse, safe_log_line};
@@ -62,7 +62,7 @@ fn add_disk(disks: &mut Vec<DiskUse>, fact: &str) -> Option<()> {
 impl<S: NodeShell> MachineReader<S> {
     /// Logs in. `conf_dir` is empty if the cluster names none.
     pub(super) async fn open(shell: S, conf_dir: &str) -> Result<Self, TransportError> {
-        let installation = Installation::read_for_logs(&shell, conf_dir).await?;
+        let installation = Installation::read(&shell, conf_dir, Search::AlsoNodetool).await?;
         Ok(Self { shell, installation, conf_dir: conf_dir.into() })
     }
 
@@ -143,7 +143,6 @@ impl<S: NodeShell> MachineReader<S> {
             starts_cql: starts_cql.map(|set| set.is_none_or(|it| !quorate_confedit::is_false(it))),
             conf_dir: paths.map(|paths| paths.conf_dir.clone()),
             fatal_line: sample.error.clone().filter(|_| sample.is_fatal),
-            closed_by: sample.closed_by.clone().or(sample.unjoined_by.clone()),
             ..ProcessTraces::default()
         };
         for (name, value) in self.run(&words).await? {
@@ -156,7 +155,6 @@ impl<S: NodeShell> MachineReader<S> {
                     let kill = numbered(&value).map(|(age_s, line)| (age_s, line.to_owned()));
                     traces.kills.get_or_insert_default().extend(kill);
                 }
-                "block" => traces.blocking_job = Some(value),
                 "stop" => traces.stop_line = Some(value),
                 "halt" => traces.halt_line = Some(value),
                 "heap" => traces.heap_line = Some(value),

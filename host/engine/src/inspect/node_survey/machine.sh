@@ -66,8 +66,6 @@ traces() {
     }'
   if [ -n "$2" ]; then
     age configured "$2/cassandra.yaml" "$2/cassandra-env.sh" "$2"/jvm*.options
-    sed -n 's/^[^#]*_by_quorate_job_\([A-Za-z0-9_-]*\).*# quorate until-.*/node block \1/p' \
-      "$2/cassandra-env.sh" 2>/dev/null
   fi
   [ -n "$1" ] || return 0
   age active "$1/system.log" "$1/debug.log" "$1"/gc.log*

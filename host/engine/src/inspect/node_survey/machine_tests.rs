@@ -72,14 +72,12 @@ fn start_has_not_opened_cql_until_it_listens() {
 }
 
 #[test]
-fn reads_kernel_kills_and_start_blocks() {
-    let block = "JVM_OPTS=\"-Dx=being_restored_by_quorate_job_2rwq\" # quorate until-restored\n";
+fn reads_kernel_kills() {
     let kernel = "[  5.0] Killed process 6 (rclone)\n[  990.1] Killed process 7 (java)\n";
-    let files =
-        [("uptime", "1000.5 3\n"), ("dmesg", kernel), ("etc/cassandra/cassandra-env.sh", block)];
+    let files = [("uptime", "1000.5 3\n"), ("dmesg", kernel)];
     let found = traces(&files);
     assert_eq!(found.kills, Some(vec![(10, "Killed process 7 (java)".into())]));
-    assert_eq!((found.boot_age_s, found.blocking_job), (Some(1000), Some("2rwq".into())));
+    assert_eq!(found.boot_age_s, Some(1000));
     assert_eq!(traces(&[]).kills, None);
 }
 

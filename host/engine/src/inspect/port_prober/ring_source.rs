@@ -47,7 +47,9 @@ pub struct ProbedRing {
 
 pub(super) struct RingSource {
     /// Its handover state has the SSH password.
-    caller: Caller,
+    pub(super) caller: Caller,
+    /// The selection of the cluster, without its saved settings.
+    pub(super) request: Spec,
     spec: Spec,
     host_map: HostMap,
     nodetool_call: NodetoolCall,
@@ -62,6 +64,7 @@ impl RingSource {
         caller: Caller,
         mut spec: Spec,
     ) -> Result<(Self, Vec<ProbeTarget>), EngineError> {
+        let request = spec.clone();
         selected_cluster(&caller, &spec)?.apply_to_survey(&mut spec)?;
         spec.validate()?;
         if let Some(home) = caller.home() {
@@ -76,7 +79,7 @@ impl RingSource {
         let cql = cql_options::build_options(&caller, &spec.cql, &ssh, &site)?;
         let ring = spec.cluster.as_ref().and_then(|it| caller.cluster_definition(&it.name)?.ring);
         let caller = with_known_passwords(&caller)?;
-        let source = Self { caller, spec, host_map, nodetool_call, jmx, cql };
+        let source = Self { caller, request, spec, host_map, nodetool_call, jmx, cql };
         let known = ring.into_iter().flat_map(|ring| ring.nodes);
         let nodes = known.map(|node| source.remembered_target(&*ssh, node));
         let nodes = nodes.collect::<Result<_, _>>()?;

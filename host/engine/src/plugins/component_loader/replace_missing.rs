@@ -12,7 +12,8 @@ use crate::{
 };
 use quorate_contract::{Argument, ArgumentKind, Impact, PlanContext, Stage};
 use quorate_journal::{
-    ComponentReplacement, ComponentRole, JobCommand, JobView, Record, StrategyComponent,
+    ComponentReplacement, ComponentRole, JobCommand, JobView, Record, SCRIPT_VERSION,
+    StrategyComponent,
 };
 use quorate_ports::{CommandHost, ComponentKind, StrategyHost as _};
 use quorate_runner::RecoveryPlan;
@@ -23,9 +24,6 @@ use std::collections::BTreeMap;
 /// The first journal format of which every job has components that fit the plugin contract, and a
 /// record for each installed plugin.
 const FIRST_STABLE_FORMAT: u32 = 4;
-
-/// The version of every command that is made of a script.
-const SCRIPT_VERSION: &str = "0.0.0";
 
 impl Session {
     /// Replaces each missing bundled component of a job by this release's, and adds the records of

@@ -4,7 +4,7 @@ use crate::{
     EngineError, Session,
     access::{open_adapters::ClusterAccess, stored_spec::stored_login},
     preflight::unchecked_joins,
-    preflight::{PreflightChecks, PreflightContext, allows_long_down, hides_restarts},
+    preflight::{PreflightChecks, PreflightContext, check_conditions::ConditionChecks},
     recover::pending_records::PendingRecords,
 };
 use quorate_journal::{ExecutionSite, JobView, Record, RunHistory};
@@ -13,9 +13,6 @@ use quorate_ring::NodeId;
 use quorate_runner::RecoveryPlan;
 use quorate_schedule::{Impact, NodePhase, NodeRun};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// An interrupted run younger than this always continues: its node was checked when it started.
-const RECENT_RUN_MS: u64 = 3_600_000;
 
 /// Restricts the run to its interrupted nodes, which may be stopped and must continue despite
 /// `obstacle`. Returns the message that says so.
@@ -148,33 +145,25 @@ pub(super) async fn run_preflight(
             keys.join(", ")
         ));
     }
-    let allow_long_down = request.allow_long_down || allows_long_down(&view.definition)?;
-    let checks = PreflightChecks {
+    let conditions = ConditionChecks {
         restarts: has_restarts_left(view, recovery),
-        allow_long_down,
-        never_skipped: never_skipped(view.job.nodes(), &nodes),
+        allows_long_down: request.allow_long_down,
+        own_stops: Some(&view.own_stops),
     };
-    let mut messages = Vec::new();
-    if checks.restarts || hides_restarts(&view.definition)? {
-        // These continue whatever else is refused, so their long downtime refuses the whole job.
-        let now = session.clock.now();
-        let is_old = |run: &RunHistory| now.saturating_sub(run.start.now_ms) > RECENT_RUN_MS;
-        let old =
-            recovery.interrupted.iter().filter(|(id, run)| is_old(run) && !unproved.contains(id));
-        let old = old.map(|(id, _)| *id).collect();
-        messages = context.check_downtime(&view.definition, &old, allow_long_down).await?;
-    }
+    // These continue whatever else is refused, so their long downtime refuses the whole job.
+    let interrupted = BTreeSet::from_iter(recovery.interrupted.keys().copied());
+    let stopped = &(&interrupted & &nodes) & &context.down();
+    let found = Box::pin(context.check_conditions(&view.definition, &stopped, &conditions)).await;
+    let mut messages = found.only_downtimes().warnings()?;
+    let never_skipped = never_skipped(view.job.nodes(), &nodes);
+    let checks = PreflightChecks { conditions, never_skipped, interrupted };
     match unchecked_joins::check(session, &view.definition, &context).await {
         Err(error) => messages.push(block_new_starts(recovery, error)?),
         Ok(warnings) => messages.extend(warnings),
     }
     match context.check_nodes(&view.definition, nodes, checks).await {
         Err(error) => messages.push(block_new_starts(recovery, error)?),
-        Ok(warnings) => {
-            let new: Vec<String> =
-                warnings.into_iter().filter(|it| !messages.contains(it)).collect();
-            messages.extend(new);
-        }
+        Ok(found) => messages.extend(found.warnings),
     }
     let warnings = messages.into_iter().map(|text| Record::Warning { text }).collect();
     pending.apply(session.clock.now(), view, warnings)

@@ -1,6 +1,7 @@
 //! The answers of the nodes during one round, as they arrive.
 use super::member_matching::NodesByAddress;
 use quorate_ports::{ClusterError, OwnState, SchemaReport};
+use quorate_ring::Address;
 use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{Gauge, Measurements, RingView, SubjectReport, SubjectState};
 use std::{collections::BTreeMap, sync::Arc};
@@ -18,6 +19,7 @@ pub(super) enum RoundAnswer {
     OwnView(NodeId, Result<RingView, ClusterError>),
     Streams(NodeId, Result<Vec<String>, ClusterError>),
     Generation(NodeId, Result<Option<u64>, ClusterError>),
+    Gossip(Result<Vec<(Address, u64)>, ClusterError>),
     Measured(NodeId, Gauge, Result<u64, ClusterError>),
 }
 
@@ -37,6 +39,8 @@ pub(super) struct RoundAnswers {
     pub(super) own_views: BTreeMap<NodeId, Result<RingView, String>>,
     pub(super) streams: BTreeMap<NodeId, Result<Vec<String>, String>>,
     pub(super) generations: BTreeMap<NodeId, Result<Option<u64>, String>>,
+    /// The generations in one observer's gossip.
+    pub(super) gossip: Vec<(Address, u64)>,
     pub(super) measured: Measurements,
     pub(super) failures: Vec<String>,
     /// A node's query failed, and not because its Cassandra is starting.
@@ -72,6 +76,9 @@ impl RoundAnswers {
             RoundAnswer::Measured(node, gauge, answer) => {
                 self.measured.insert((node, gauge), answer.map_err(describe));
             }
+            RoundAnswer::Gossip(Ok(generations)) => self.gossip = generations,
+            // Another observer is asked next time, and the views still show a node that is down.
+            RoundAnswer::Gossip(Err(_)) => tracing::warn!("cannot read the nodes' generations"),
             RoundAnswer::Generation(node, answer) => {
                 self.generations.insert(node, answer.map_err(describe));
             }

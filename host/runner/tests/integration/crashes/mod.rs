@@ -156,6 +156,7 @@ impl CrashScenario {
         });
         let deps = RunnerDeps {
             health_checks: None,
+            step_checks: None,
             check_contexts: Default::default(),
             statements: None,
             secrets: Default::default(),

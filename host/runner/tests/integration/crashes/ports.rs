@@ -511,7 +511,7 @@ impl Leases for FakePorts {
             };
             let runs = self.0.world().machines[node].is_occupied;
             let actions = runs.then_some(RunningAction { identity, pid: 7 }).into_iter().collect();
-            Ok(quorate_ports::KnownWork { actions, marks: Vec::new() })
+            Ok(quorate_ports::KnownWork { actions, ..Default::default() })
         })
     }
 

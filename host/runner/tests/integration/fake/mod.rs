@@ -100,6 +100,7 @@ impl RunnerEnv {
         let operator = Arc::new(FakeOperator::default());
         let deps = RunnerDeps {
             health_checks: None,
+            step_checks: None,
             check_contexts: Default::default(),
             statements: None,
             secrets: Default::default(),

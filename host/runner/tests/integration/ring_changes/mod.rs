@@ -211,6 +211,7 @@ impl Scenario {
             let faults = Arc::new(ScriptedOutputFaults::default());
             let deps = RunnerDeps {
                 health_checks: None,
+                step_checks: None,
                 check_contexts: Default::default(),
                 statements: None,
                 secrets: Default::default(),

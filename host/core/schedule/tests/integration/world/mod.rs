@@ -95,6 +95,8 @@ pub struct World {
     pub no_schema: bool,
     /// How often a node's process ended by itself, and another one began.
     pub restarts: BTreeMap<NodeId, u64>,
+    /// The end of each node's newest maintenance.
+    pub marked_until: BTreeMap<NodeId, u64>,
     /// Another ring, which one observer shows.
     pub other_ring: Option<ClusterFixture>,
     /// What a node streams.
@@ -193,6 +195,7 @@ impl World {
             schemas: BTreeMap::new(),
             no_schema: false,
             restarts: BTreeMap::new(),
+            marked_until: BTreeMap::new(),
             other_ring: None,
             streams: BTreeMap::new(),
             now: 1_000_000,
@@ -493,6 +496,12 @@ impl World {
         };
         Round {
             cost: self.round_cost,
+            peer_generations: (self.ended.keys().filter(|_| request.reads_gossip))
+                .map(|id| {
+                    let is_new = self.behaviour_of(*id).new_process;
+                    (*id, self.process_generation(id) + u64::from(is_new))
+                })
+                .collect(),
             started_at,
             queried_at: started_at,
             ended_at: self.now,
@@ -606,6 +615,9 @@ impl World {
                         .handle(JobEvent::TopologyReadFailed("nobody is asked".into()), self.now);
                 }
                 Effect::ReadTopology(_) => self.topology_read_at = Some(self.now + 500),
+                Effect::ReadMarks => {
+                    self.scheduler.handle(JobEvent::MarksRead(self.marked_until.clone()), self.now);
+                }
                 Effect::Propose => {
                     self.proposals += 1;
                     let answer = self.groups.clone();
