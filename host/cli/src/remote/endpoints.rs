@@ -1,6 +1,7 @@
 //! Chooses which of several servers gets a request.
 use super::connection_settings::{Credentials, ServerUrl};
 use quorate_engine::EngineError;
+use quorate_journal::FORMAT;
 use quorate_rest::Problem;
 use serde::Deserialize;
 use serde_json::Value;
@@ -42,8 +43,8 @@ impl Endpoint {
             .max_idle_age(Duration::from_secs(5))
             .max_redirects(0)
             .http_status_as_error(false)
-            // Without a version, the server answers in the formats of 1d9d2f63.
-            .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")));
+            // Without the journal format, the server answers in the formats of an older release.
+            .user_agent(format!("quorate/{} journal/{FORMAT}", env!("CARGO_PKG_VERSION")));
         if url.is_loopback {
             // A proxy would see the token, and its loopback is not this machine's.
             config = config.proxy(None);

@@ -3,7 +3,7 @@ use super::{
     call::{Call, etag},
     provider_change,
     query::bad_query,
-    released_cli,
+    released_cli::ReleasedCli,
 };
 use crate::{
     http::reply::Reply,
@@ -74,8 +74,8 @@ pub(super) async fn check_command_names(
 
 pub(super) async fn commands(call: Call) -> Result<Reply, Problem> {
     let mut commands = json!(call.state.commands().await?);
-    if released_cli::is_caller(&call) {
-        released_cli::translate_manifests(&mut commands);
+    if let Some(client) = ReleasedCli::of(&call) {
+        client.translate_manifests(&mut commands);
     }
     Ok(Reply::json(&rest::Commands { commands }))
 }

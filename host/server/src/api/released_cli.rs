@@ -1,5 +1,5 @@
-//! Translates manifests and journals for the command line of 1d9d2f63, which refuses members and
-//! records that it does not know. It only shows a job, so the nearest older record is enough.
+//! Translates manifests and journals for released command lines, which refuse members and records
+//! that they do not know. They only show a job, so the nearest older record is enough.
 use super::call::Call;
 use crate::problem::Problem;
 use quorate_contract::ResultNote;
@@ -7,15 +7,23 @@ use quorate_engine::EngineError;
 use quorate_journal::{Blob, JobView, JournalEntry, LogLevel, Record, RecordValue};
 use quorate_rest::TaskError;
 use quorate_schedule::{
-    ChangeViolation, GateFailure, HoldReason, Instruction, JobSetting, NodePhase, OutCause,
+    ChangeViolation, GateFailure, HoldReason, Instruction, Job, JobSetting, NodePhase, OutCause,
     Outcome, StopCause, Suspicion, Transition,
 };
-use quorate_views::{PluginReport, quoted_findings};
+use quorate_views::{PluginReport, event_line, quoted_findings};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-const JOURNAL_FORMAT: u32 = 5;
+/// The command roles that 93571e54 knows.
+const ROLES: &str = "reboots-machine begins-maintenance ends-maintenance backup only-reads \
+    irreversible drill repair health-check";
 
+/// The permissions that 93571e54 knows.
+const PERMISSIONS: &str = "change-ring override-ring-checks default-login nodetool-files \
+    remote-secrets report-repairs report-backups operator-arguments skip-confirmation \
+    exception-flags";
+
+/// The members of a manifest that 1d9d2f63 knows. The next two lists are also that release's.
 const MANIFEST_KEYS: &str = "name version summary arguments strategy cluster-parallel dc-parallel \
     impact lighter-stages gates programs variables minimum-host cluster-change optional-cql \
     optional-ring report";
@@ -28,9 +36,45 @@ const STAGE_KEYS: &str = "name summary impact select once again-elsewhere strate
     soak-ms after-failure change needs-stable-ring if-stopped cluster-change without-clients \
     new-machines needs-provider";
 
-/// Returns `true` if that command line has sent the request. Later ones add their version.
-pub(super) fn is_caller(call: &Call) -> bool {
-    call.header("user-agent").as_deref() == Some("quorate")
+/// A released command line, named after the newest journal format that it reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReleasedCli {
+    /// That of 1d9d2f63.
+    Format5 = 5,
+    /// That of 93571e54.
+    Format6 = 6,
+}
+
+impl ReleasedCli {
+    /// Returns the sender of the request; `None` for any other client. Later command lines add
+    /// their journal format to the header.
+    pub(super) fn of(call: &Call) -> Option<Self> {
+        match call.header("user-agent")?.as_str() {
+            "quorate" => Some(Self::Format5),
+            "quorate/0.1.0" => Some(Self::Format6),
+            _ => None,
+        }
+    }
+
+    /// Removes the later members, roles and permissions from a list of manifests.
+    pub(super) fn translate_manifests(self, manifests: &mut Value) {
+        for manifest in manifests.as_array_mut().into_iter().flatten() {
+            keep_names(manifest, "roles", ROLES);
+            keep_names(manifest, "permissions", PERMISSIONS);
+            if self == Self::Format5 {
+                keep_keys(manifest, MANIFEST_KEYS);
+                for argument in manifest["arguments"].as_array_mut().into_iter().flatten() {
+                    keep_keys(argument, ARGUMENT_KEYS);
+                }
+            }
+        }
+    }
+}
+
+fn keep_names(object: &mut Value, key: &str, names: &str) {
+    if let Some(Value::Array(list)) = object.get_mut(key) {
+        list.retain(|item| names.split(' ').any(|name| item == name));
+    }
 }
 
 fn keep_keys(object: &mut Value, keys: &str) {
@@ -39,38 +83,58 @@ fn keep_keys(object: &mut Value, keys: &str) {
     }
 }
 
-/// Removes the later members from a list of manifests.
-pub(super) fn translate_manifests(manifests: &mut Value) {
-    for manifest in manifests.as_array_mut().into_iter().flatten() {
-        keep_keys(manifest, MANIFEST_KEYS);
-        for argument in manifest["arguments"].as_array_mut().into_iter().flatten() {
-            keep_keys(argument, ARGUMENT_KEYS);
-        }
-    }
+/// Translates the records of one job, from its first on.
+pub(super) struct JournalTranslator {
+    client: ReleasedCli,
+    /// The fold of the stored records, and the job that the client folds from the translated ones.
+    folds: Option<Box<(JobView, Job)>>,
 }
 
-/// Translates the records of one job, from its first on.
-#[derive(Default)]
-pub(super) struct JournalTranslator(Option<Box<JobView>>);
-
 impl JournalTranslator {
+    pub(super) fn new(client: ReleasedCli) -> Self {
+        Self { client, folds: None }
+    }
+
     /// Returns exactly one record for each, because the client counts them to resume.
     pub(super) fn translate(&mut self, entry: &JournalEntry) -> Result<JournalEntry, Problem> {
-        let mut record = translate_record(entry.record.clone()).map_err(Problem::storage)?;
-        if let Some(view) = &mut self.0 {
-            if let Record::Step(step) = &mut record {
-                translate_step(view, step, entry.at);
+        let mut record = match self.client {
+            ReleasedCli::Format5 => to_format_5(entry.record.clone()).map_err(Problem::storage)?,
+            ReleasedCli::Format6 => entry.record.clone(),
+        };
+        if let Record::Created(created) = &mut record {
+            created.format = created.format.min(self.client as u32);
+            let mut roles = json!(created.command.roles);
+            keep_names(&mut roles, "command", ROLES);
+            created.command.roles = serde_json::from_value(roles).map_err(Problem::storage)?;
+        }
+        let Some((view, client_job)) = self.folds.as_deref_mut() else {
+            let view = JobView::new(entry).map_err(EngineError::from)?;
+            let client_job = view.job.clone();
+            self.folds = Some(Box::new((view, client_job)));
+            return Ok(JournalEntry { at: entry.at, record });
+        };
+        view.apply(entry).map_err(EngineError::from)?;
+        if let Record::Step(step) = &mut record {
+            step_to_format_6(client_job, step);
+            if self.client == ReleasedCli::Format5 {
+                step_to_format_5(client_job, step, entry.at);
             }
-            view.apply(entry).map_err(EngineError::from)?;
-        } else {
-            self.0 = Some(Box::new(JobView::new(entry).map_err(EngineError::from)?));
+            // Before format 7, a node that is done stays done, so the client would also refuse the
+            // steps of its retry. The job's result and exit code come from `finished`.
+            let is_later = matches!(step, Transition::AfterRestart { .. });
+            if is_later || client_job.apply(step, entry.at).is_err() {
+                record = as_warning(view, entry);
+            }
         }
         Ok(JournalEntry { at: entry.at, record })
     }
 
-    /// Makes findings the error of a finished task. The client would otherwise exit with 0.
+    /// Makes findings the error of a finished task. 1d9d2f63 would otherwise exit with 0.
     pub(super) fn add_findings(&self, task: &mut Value) {
-        let findings = self.0.as_deref().map(quoted_findings).unwrap_or_default();
+        let (ReleasedCli::Format5, Some((view, _))) = (self.client, self.folds.as_deref()) else {
+            return;
+        };
+        let findings = quoted_findings(view);
         if task["state"] == "done" && !findings.is_empty() {
             let text = format!("the job is done, and has findings: {}", findings.join("; "));
             let error = TaskError { text, at: None, hints: vec![], argument: None, exit_code: 1 };
@@ -79,15 +143,35 @@ impl JournalTranslator {
     }
 }
 
-fn translate_record(record: Record) -> Result<Record, serde_json::Error> {
-    let nothing = || Record::Blob(Blob { digest: String::new(), text: String::new() });
+/// Returns a record that the client counts and does not show.
+fn nothing() -> Record {
+    Record::Blob(Blob { digest: String::new(), text: String::new() })
+}
+
+/// Returns today's line for a record, without its time. `view` is the job after the record.
+fn as_warning(view: &JobView, entry: &JournalEntry) -> Record {
+    let line = event_line(view, entry, 0).unwrap_or_default();
+    line.split_once(' ').map_or_else(nothing, |(_, text)| Record::Warning { text: text.into() })
+}
+
+fn step_to_format_6(job: &Job, step: &mut Transition) {
+    if let Transition::Unconfirmed { gate, .. } | Transition::TimedOut { gate: Some(gate), .. } =
+        step
+        && matches!(gate, GateFailure::ObserversDown(_))
+    {
+        // Both texts begin with the same words, up to the cause.
+        let text = gate.text(job.topology());
+        *gate = GateFailure::NoRound(text.split_once(": ").map_or(&*text, |it| it.1).into());
+    }
+}
+
+fn to_format_5(record: Record) -> Result<Record, serde_json::Error> {
     let message = |node, text: &str| match text.trim_end() {
         "" => nothing(),
         text => Record::Log { node: Some(node), level: LogLevel::Info, text: text.into() },
     };
     Ok(match record {
         Record::Created(mut created) => {
-            created.format = created.format.min(JOURNAL_FORMAT);
             for stage in &mut created.policy.stages {
                 let mut planned = json!(stage.planned);
                 keep_keys(&mut planned, STAGE_KEYS);
@@ -149,11 +233,11 @@ fn note_text(note: &ResultNote) -> Option<String> {
     }
 }
 
-/// `view` is the job before the step.
-fn translate_step(view: &JobView, step: &mut Transition, at: u64) {
+/// `job` is the job before the step.
+fn step_to_format_5(job: &Job, step: &mut Transition, at: u64) {
     // In format 5, only a timeout fails a node after the end of its command.
     if let Transition::Ended { node, outcome: Outcome::Failed { message, .. } } = step
-        && let Some(run) = view.job.nodes().get(&*node)
+        && let Some(run) = job.nodes().get(&*node)
         && run.phase == NodePhase::Confirming
     {
         let limit_ms = at.saturating_sub(run.ended_at.unwrap_or(at));
@@ -164,7 +248,7 @@ fn translate_step(view: &JobView, step: &mut Transition, at: u64) {
         nodes.values_mut().for_each(translate_suspicion);
     }
     if let Transition::Held { reason, .. } = step {
-        translate_hold(view, reason);
+        translate_hold(job, reason);
     }
     if let Transition::Stopping { cause: cause @ StopCause::CheckFailed(_) } = step {
         *cause = StopCause::ChangeRefused(cause.to_string());
@@ -177,12 +261,12 @@ fn translate_step(view: &JobView, step: &mut Transition, at: u64) {
     }
 }
 
-fn translate_hold(view: &JobView, reason: &mut HoldReason) {
+fn translate_hold(job: &Job, reason: &mut HoldReason) {
     if let HoldReason::StageConcurrency(limit) = *reason {
         *reason = HoldReason::Concurrency(limit);
     }
     if let HoldReason::RingChange(violation @ ChangeViolation::CannotBootstrap(..)) = reason {
-        *reason = HoldReason::Alarm(violation.text(view.job.topology()));
+        *reason = HoldReason::Alarm(violation.text(job.topology()));
     }
     if let HoldReason::Check(problem) = reason {
         *reason = HoldReason::Alarm(problem.text());
@@ -209,11 +293,13 @@ fn translate_suspicion(suspicion: &mut Suspicion) {
 mod tests {
     use super::*;
     use quorate_journal::decode;
+    use quorate_schedule::JobEnd;
 
     #[test]
     fn findings_become_the_error_of_a_finished_task() {
         let sample = include_str!("../../../../tests/golden/93571e54/journals/run-results.jsonl");
-        let (mut translator, mut task) = (JournalTranslator::default(), json!({ "state": "done" }));
+        let mut translator = JournalTranslator::new(ReleasedCli::Format5);
+        let mut task = json!({ "state": "done" });
         for line in sample.lines() {
             translator.add_findings(&mut task);
             assert!(task["error"].is_null(), "only the last record has a finding");
@@ -222,5 +308,30 @@ mod tests {
         translator.add_findings(&mut task);
         assert_eq!(task["error"]["text"], "the job is done, and has findings: the values differ");
         assert_eq!(task["error"]["exit_code"], 1);
+    }
+
+    #[test]
+    fn failure_after_restart_and_its_retry_fold_without_later_steps() {
+        let sample =
+            include_str!("../../../../tests/golden/unreleased/journals/after-restart.jsonl");
+        for client in [ReleasedCli::Format5, ReleasedCli::Format6] {
+            let mut translator = JournalTranslator::new(client);
+            let translate = |line| translator.translate(&decode(line).unwrap()).unwrap();
+            let view = JobView::fold(&Vec::from_iter(sample.lines().map(translate))).unwrap();
+            assert_eq!(view.definition.format, client as u32);
+            assert_eq!(view.job.failures_after_restart().count(), 0);
+            assert_eq!(view.job.end(), Some(&JobEnd::Failed { failed: 1, left: 0 }));
+            let texts = Vec::from_iter(view.messages.iter().map(|message| &message.text));
+            for part in ["192.0.2.1 failed: it went down", "192.0.2.2 failed: it restarted again"] {
+                assert!(texts.iter().any(|text| text.starts_with(part)), "{texts:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn later_permissions_are_removed_from_manifests() {
+        let mut manifests = json!([{ "permissions": ["begin-maintenance", "change-ring"] }]);
+        ReleasedCli::Format6.translate_manifests(&mut manifests);
+        assert_eq!(manifests, json!([{ "permissions": ["change-ring"] }]));
     }
 }

@@ -4,7 +4,7 @@
 //! resumes without a gap or a repeat, even after the server's death, and can never stall a job.
 use super::{
     call::Call,
-    released_cli::{self, JournalTranslator},
+    released_cli::{JournalTranslator, ReleasedCli},
 };
 use crate::{
     http::reply::{EventSender, KEEP_ALIVE, Reply},
@@ -46,7 +46,7 @@ const SETTLE: Duration = Duration::from_millis(20);
 enum Form {
     /// As they are stored.
     Journal,
-    /// As the command line of 1d9d2f63 can read them.
+    /// As a released command line can read them.
     Released(JournalTranslator),
     /// As `--output json` prints them, at a verbosity. This needs the fold of all earlier records.
     Events(u8, Option<Box<JobView>>),
@@ -69,9 +69,9 @@ struct TaskStream {
 }
 
 pub(super) async fn journal(call: Call) -> Result<Reply, Problem> {
-    let form = match released_cli::is_caller(&call) {
-        true => Form::Released(JournalTranslator::default()),
-        false => Form::Journal,
+    let form = match ReleasedCli::of(&call) {
+        Some(client) => Form::Released(JournalTranslator::new(client)),
+        None => Form::Journal,
     };
     open(call, form).await
 }

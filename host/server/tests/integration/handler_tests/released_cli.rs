@@ -1,4 +1,4 @@
-//! The answers for the command line of 1d9d2f63. `tests/upgrade` runs that program itself.
+//! The answers for released command lines. `tests/upgrade` runs that of 1d9d2f63 itself.
 use super::{client::command, test_server::TestServer};
 use serde_json::json;
 use std::fs;
@@ -7,16 +7,15 @@ use std::fs;
 fn released_cli_gets_manifests_without_later_members() {
     let server = TestServer::empty(|_| {});
     let commands = |agent| server.admin().with("User-Agent", agent).call("GET commands");
-    commands("quorate/0.2.0").contains(r#""roles":"#);
+    let roles = [r#""replaces-data""#, r#""changes-configuration""#];
+    commands("quorate/0.1.0 journal/7").contains(roles[0]).contains(roles[1]);
+    commands("quorate/0.1.0").contains(r#""begins-maintenance""#).lacks(roles[0]).lacks(roles[1]);
     commands("quorate").contains(r#""name":"restart""#).lacks(r#""roles":"#).lacks(r#""help":{"#);
 }
 
 #[test]
 fn released_cli_gets_one_older_record_for_each_later_one() {
-    let server = TestServer::empty(|options| options.shared = None);
-    server.add_idle_cluster("idle", json!({}));
-    let (admin, released) = (server.admin(), server.admin().with("User-Agent", "quorate"));
-    for (name, later, older) in [
+    let format_6 = [
         ("failed-verification", r#""code":"exit""#, r#""no-answer":"after the command"#),
         ("maintenance", r#""1":"maintenance""#, r#""1":"other-job""#),
         ("dead-replicas", "cannot-bootstrap", "Cassandra cannot replace"),
@@ -26,9 +25,31 @@ fn released_cli_gets_one_older_record_for_each_later_one() {
         ("jmx-operations", r#""answered":"#, r#""observed":"#),
         ("streams", r#""streams":"#, r#""blob":"#),
         ("all-ranges", r#""all-ranges":"#, r#""format":5"#),
-    ] {
+    ];
+    assert_translates("quorate", "93571e54", &format_6);
+}
+
+#[test]
+fn released_clis_get_no_form_of_format_7() {
+    for (agent, format) in [("quorate", r#""format":5"#), ("quorate/0.1.0", r#""format":6"#)] {
+        let format_7 = [
+            ("after-restart", r#""format":7"#, format),
+            ("after-restart", r#""after-restart":"#, "192.0.2.1 failed: it went down"),
+            ("after-restart", "replaces-data", r#""command":["irreversible"]"#),
+            ("observers-down", r#""observers-down":"#, r#""no-round":"192.0.2.2 is down"#),
+        ];
+        assert_translates(agent, "unreleased", &format_7);
+    }
+}
+
+/// Each case has a golden journal of `release`, a part of it, and what `agent` gets instead.
+fn assert_translates(agent: &str, release: &str, cases: &[(&str, &str, &str)]) {
+    let server = TestServer::empty(|options| options.shared = None);
+    server.add_idle_cluster("idle", json!({}));
+    let (admin, released) = (server.admin(), server.admin().with("User-Agent", agent));
+    for (name, later, older) in cases {
         let task = admin.submit("idle", command("status"));
-        let path = format!("../../tests/golden/93571e54/journals/{name}.jsonl");
+        let path = format!("../../tests/golden/{release}/journals/{name}.jsonl");
         let sample = fs::read_to_string(path).unwrap();
         let (start, rest) = sample.split_once(r#""job":""#).unwrap();
         let rest = rest.split_once('"').unwrap().1;
