@@ -142,6 +142,7 @@ class Cluster:
     def node_settings(self, node: Node, bootstrap: bool) -> dict[str, object]:
         shape = self.shape
         settings = node.settings([self.nodes[0].address], shape.tokens) | {"auto_bootstrap": bootstrap}
+        settings["cluster_name"] = shape.name
         if shape.version.startswith("3."):
             del settings["cdc_raw_directory"]
             settings |= {"start_native_transport": True, "start_rpc": False}

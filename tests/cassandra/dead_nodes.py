@@ -1,6 +1,8 @@
 """A real Cassandra that ends at its start."""
 from __future__ import annotations
 
+import os
+
 from cluster import Cluster, Shape
 from quorate import Quorate
 from scenarios import RESTART_TIMEOUT, Scenario
@@ -14,6 +16,8 @@ def failed_start_names_its_cause(cluster: Cluster, quorate: Quorate) -> None:
     others = (first.pid(), last.pid())
     good = broken.yaml.read_text()
     broken.yaml.write_text(f"{good}\nconcurent_writes: 64\n")
+    # The process may have started with so old a file, so the check before the stop only warns.
+    os.utime(broken.yaml, (0, 0))
     try:
         with quorate.start("restart", "--seed-host", first.address, "--host", broken.address, "--stable", "2s") as run:
             assert CAUSE in run.until("failed.*Cassandra has exited", RESTART_TIMEOUT), run.tail()

@@ -35,6 +35,7 @@ import scenarios
 import scripts
 import second_tries
 import server
+import start_checks
 import two_centers
 import upgrades
 from archive import make_archives
@@ -50,6 +51,7 @@ NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG + drills.LONG + roll_backs.LONG
 NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG + reports.LONG
+NIGHTLY += start_checks.LONG
 # Those of one shape share a cluster, in this order.
 SCENARIOS = scenarios.SCENARIOS + lookout.SHORT + two_centers.SCENARIOS + discovery.SHORT + logins.SCENARIOS
 SCENARIOS += procedures.SHORT + NIGHTLY

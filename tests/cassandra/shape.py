@@ -44,6 +44,8 @@ class Shape(NamedTuple):
     """Whether a node streams 1 Mbit/s."""
     views: bool = False
     """Whether materialized views are enabled; needs 4.1 or later."""
+    name: str = "quorate test"
+    """The `cluster_name`. Tests with a name of their own share their cluster with no others."""
 
     def places(self) -> list[tuple[str, str]]:
         """The data center and rack of each node."""
