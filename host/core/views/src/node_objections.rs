@@ -104,7 +104,7 @@ pub fn objection_hints(objection: &Objection, node: &str) -> Vec<String> {
         ],
         Objection::DataUnknown(_) => vec![
             "add --sudo, or name the directory of cassandra.yaml with --conf-dir".into(),
-            format!("or check yourself that its data disks are mounted, {declare}"),
+            format!("or check yourself that its data disks are mounted; then {declare}"),
         ],
         Objection::Blocked(StartBlock { job, prevents_start, .. }) => {
             let finish = match job {
@@ -120,8 +120,8 @@ pub fn objection_hints(objection: &Objection, node: &str) -> Vec<String> {
         }
         Objection::CannotStart(obstacle) => vec![
             obstacle.cure.clone(),
-            "if this check is wrong, use `node stop` and `node start`; if it is right, that leaves \
-             the node down"
+            "`node stop` and `node start` do not refuse such a node, but it stays down if \
+             Cassandra cannot start"
                 .into(),
         ],
         Objection::FilesUnknown(_) => Vec::new(),

@@ -263,7 +263,7 @@ impl StepChecks {
     async fn before_unmark(&self, host: &NodeHost) -> Result<(), CallError> {
         let why = match self.access.cluster.own_state(host).await {
             // Without gossip, a node reports no generation.
-            Ok(own) => (own.generation == 0).then(|| "it does not gossip".into()),
+            Ok(own) => (own.generation == 0).then(|| "its gossip is turned off".into()),
             Err(error) => Some(error.waiting_text()),
         };
         if let Some(why) = why {
