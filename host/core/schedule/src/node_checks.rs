@@ -3,7 +3,7 @@
 //! The engine applies them to all targets before a job, and the runner to each step. A fact that is
 //! unknown gives a warning, so that an unusual installation does not strand its node.
 use crate::{BeforeStop, GcGrace, MaintenanceMark, NodeCondition, StartBlock, StartObstacle};
-use alloc::{format, string::String, vec::Vec};
+use alloc::{string::String, vec::Vec};
 
 /// Cassandra's default of `max_hint_window`, in seconds.
 const DEFAULT_HINT_WINDOW_S: u64 = 3 * 3600;
@@ -191,9 +191,7 @@ impl NodeCheck<'_> {
             let refuses = !may_follow && !condition.is_declared_new(&lost);
             return Some((objection(lost), refuses));
         }
-        let closed = condition.configured_directories().find(|it| it.has_data.is_none());
-        let closed = closed.map(|directory| format!("cannot read {}", directory.path));
-        let why = condition.unreadable.clone().or(closed).filter(|_| own_stop.is_none())?;
+        let why = condition.why_data_is_unknown().filter(|_| own_stop.is_none())?;
         // A disk is often swapped in a maintenance.
         let refuses = intent.ends_maintenance && step != GuardedStep::Unmark;
         Some((Objection::DataUnknown(why), refuses && !condition.may_be_empty))

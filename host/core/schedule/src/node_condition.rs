@@ -1,7 +1,7 @@
 //! [`NodeCondition`]: all that decides whether a node may be stopped or started. The rules are in
 //! `node_checks`. Durations and ages are seconds, so no clock of the node has to be right.
 use crate::{FreeSpace, LeaseHolder, MachineFacts, MaintenanceMark};
-use alloc::{string::String, vec::Vec};
+use alloc::{format, string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 /// The longest time for which a node that serves logs nothing. An idle one writes a line an hour.
@@ -159,6 +159,12 @@ impl NodeCondition {
     /// Returns the directories that `cassandra.yaml` names.
     pub fn configured_directories(&self) -> impl Iterator<Item = &DataDirectory> {
         self.directories.iter().filter(|directory| directory.is_configured)
+    }
+
+    /// Returns the reason why it is unknown whether every configured directory has data.
+    pub fn why_data_is_unknown(&self) -> Option<String> {
+        let closed = self.configured_directories().find(|it| it.has_data.is_none());
+        self.unreadable.clone().or(closed.map(|it| format!("cannot read {}", it.path)))
     }
 
     /// Returns the record of a stop at `now`, in milliseconds since 1970.

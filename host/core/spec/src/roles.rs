@@ -83,7 +83,7 @@ impl CommandRoles {
     }
 
     /// Removes the roles that set or remove maintenance marks.
-    pub fn keep_marks(&mut self) {
+    pub fn remove_maintenance_roles(&mut self) {
         self.command.remove(&CommandRole::BeginsMaintenance);
         self.command.remove(&CommandRole::EndsMaintenance);
     }

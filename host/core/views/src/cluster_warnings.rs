@@ -225,7 +225,7 @@ fn unknown_location_finding(topology: &Topology) -> Option<String> {
 }
 
 /// Lists at most three names and counts the rest.
-fn first_few(names: &[String]) -> String {
+pub fn first_few(names: &[impl std::borrow::Borrow<str>]) -> String {
     match names.len() {
         0..=3 => names.join(", "),
         n => format!("{} and {} more", names[..3].join(", "), n - 3),

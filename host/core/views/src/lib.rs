@@ -68,7 +68,7 @@ pub use board::{Board, LiveStatus, board_summary};
 pub use board_symbols::{NodeCell, node_cell};
 
 pub use call_report::{CallReport, ReportedCall, ReportedCommand, ReportedGrant};
-pub use cluster_warnings::{findings, transient_findings};
+pub use cluster_warnings::{findings, first_few, transient_findings};
 pub use colour::Palette;
 pub use column_layout::table;
 pub use cql_table::cql_table;

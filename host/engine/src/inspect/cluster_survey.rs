@@ -108,6 +108,12 @@ impl ClusterSurvey {
         Box::pin(Self::read_with(caller, spec, home, true)).await
     }
 
+    /// Like [`Self::read`], with the home that the client itself has.
+    pub(super) async fn read_in_own_home(caller: &Caller, spec: Spec) -> Result<Self, EngineError> {
+        let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
+        Self::read(caller, spec, home).await
+    }
+
     /// Like [`Self::read`], for [`Self::node_reports`] and [`Self::node_log`]. If no node shows the
     /// ring, the survey has no clusters, and those two use the remembered nodes.
     ///

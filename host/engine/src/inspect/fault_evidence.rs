@@ -43,8 +43,7 @@ pub async fn collect_evidence(
     let setting = |key| saved.as_ref().and_then(|it| it.spec.texts(key).pop());
     let files = |(home, tag): (&Home, String)| ProviderFiles::new(home.root(), &tag);
     let provider_files = caller.home().zip(setting("provider-tag")).map(files);
-    let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
-    let survey = ClusterSurvey::read(caller, spec.clone(), home).await?;
+    let survey = ClusterSurvey::read_in_own_home(caller, spec.clone()).await?;
     let topology = survey.clusters().next().map(|found| &found.topology);
     let topology = topology.ok_or_else(|| EngineError::unreadable("no seed host answered"))?;
     let collector = Collector {

@@ -245,11 +245,8 @@ impl NodeReader {
         if sample.is_pending && node.answer == NodeAnswer::Stopped {
             node.notes.push("systemd is about to start Cassandra again".into());
         }
-        let closed = node.condition.configured_directories().find(|it| it.has_data.is_none());
-        let why = closed.map(|directory| format!("cannot read {}", directory.path));
-        let why = why
-            .or(node.condition.unreadable.clone())
-            .filter(|_| node.answer == NodeAnswer::Stopped);
+        let why =
+            node.condition.why_data_is_unknown().filter(|_| node.answer == NodeAnswer::Stopped);
         node.notes.extend(why.map(|why| format!("cannot check that it has its data: {why}")));
         if !is_seen_up || node.answer != NodeAnswer::Serving {
             match machine.traces(&sample).await {

@@ -112,9 +112,8 @@ impl PortProber {
     /// # Errors
     /// Its mark must stay, or the ring cannot be read.
     pub async fn check_unmark(&self, node: &ProbeTarget, now: u64) -> Result<(), EngineError> {
-        let (caller, spec) = (&self.source.caller, self.source.request.clone());
-        let home = || caller.home().cloned().ok_or_else(|| EngineError::usage("there is no home"));
-        let survey = ClusterSurvey::read(caller, spec, home).await?;
+        let spec = self.source.request.clone();
+        let survey = ClusterSurvey::read_in_own_home(&self.source.caller, spec).await?;
         for found in survey.clusters() {
             let (topology, hosts) = (&found.topology, survey.hosts(&found.topology).await?);
             let is_node = |id: &_| topology.node(*id).address.to_string() == node.address;

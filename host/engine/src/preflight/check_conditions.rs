@@ -9,7 +9,7 @@ use quorate_schedule::{
     BeforeStop, Downtime, GcGrace, GuardedStep, NodeCheck, NodeCondition, NodeFinding, NodeIntent,
     Objection,
 };
-use quorate_views::{finding_warning, objection_hints, objection_text};
+use quorate_views::{finding_warning, first_few, objection_hints, objection_text};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -18,8 +18,6 @@ use tokio::{sync::Semaphore, task::JoinSet};
 
 /// The number of nodes that are read at a time.
 const MAX_PARALLEL_READS: usize = 256;
-/// The number of nodes that a line names.
-const MAX_NAMES: usize = 3;
 
 /// The part of a job that is checked.
 pub(crate) struct ConditionChecks<'a> {
@@ -249,9 +247,5 @@ fn by_text<'a>(texts: impl Iterator<Item = (&'a str, String)>) -> Vec<String> {
             None => groups.push((text, vec![key])),
         }
     }
-    let line = |(text, keys): (String, Vec<&str>)| match keys.len().saturating_sub(MAX_NAMES) {
-        0 => format!("{}: {text}", keys.join(", ")),
-        more => format!("{} and {more} more: {text}", keys[..MAX_NAMES].join(", ")),
-    };
-    groups.into_iter().map(line).collect()
+    groups.into_iter().map(|(text, keys)| format!("{}: {text}", first_few(&keys))).collect()
 }

@@ -259,7 +259,7 @@ async fn prepare_job(
     warnings.extend(found.notes);
     let mut roles = request.roles.clone();
     if quorate_wasm::is_own_dry_run(manifest, &request.arguments) {
-        roles.keep_marks();
+        roles.remove_maintenance_roles();
         warnings.push(format!(
             "this --dry-run is a flag of `{}`, not of quorate: the command runs as a job and \
              decides what it skips, but quorate does not stop Cassandra for it",
