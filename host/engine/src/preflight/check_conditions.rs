@@ -2,7 +2,8 @@
 //! runner applies them again to each step.
 use super::PreflightContext;
 use crate::{
-    EngineError, maintenance::no_impact_hint, maintenance::read_marks,
+    EngineError,
+    maintenance::{no_impact_hint, read_marks},
     node_condition::ConditionReader,
 };
 use quorate_journal::JobDefinition;

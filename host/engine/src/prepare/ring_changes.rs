@@ -257,7 +257,7 @@ fn stuck_upgrade_hint(
     let is_mixed = violations.iter().any(|it| matches!(it, ChangeViolation::MixedReleases(..)));
     let dead = policy.stages.iter().find_map(|stage| stage.change.as_ref()?.dead)?;
     (is_mixed && topology.node(dead).status.liveness != Liveness::Up).then(|| {
-        "if the node is lost for good, finish the upgrade without it: cancel the upgrade's job, \
+        "if the node cannot return, finish the upgrade without it: cancel the upgrade's job, \
          and run a new one with --ignore-down-nodes. If that waits for the quorum, add --keep \
          LOCAL_ONE: requests at QUORUM then fail for some ranges during each restart"
             .into()

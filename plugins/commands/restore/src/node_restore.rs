@@ -73,9 +73,9 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         let output = answer(self.step("overtaken_by"))?;
         output.lines().last().and_then(|line| line.strip_prefix("by ")).map_or(Ok(()), |job| {
             let why = format!(
-                "the roll-back {job} has emptied a table of this job since, so this one changes \
-                 nothing more: cancel it. Its advice holds only for tables that {job} has left \
-                 alone. If you still need its rows, start a new job"
+                "the roll-back {job} has emptied a table after this job began, so this job cannot \
+                 go on: cancel it. The hints of this job no longer apply to the tables of {job}. \
+                 If you still need this restore, start a new job"
             );
             Err(Failure::new("refused", why).with_remedy(Remedy::NewJob))
         })

@@ -49,11 +49,13 @@ put_mark() {
     sync "$work/$1" "$work"
 }
 
+# Succeeds if $1 is the directory of another restore that has one of this job's tables.
+shares_a_table() { [ "$1" != "$work" ] && [ -f "$1/tables" ] && grep -qxFf "$1/tables" "$work/tables"; }
+
 # Tells the other unfinished restores of these tables that their work so far is undone.
 overtake_others() {
     for other in "$1"/.quorate-restore-*/backups; do
-        if [ "$other" = "$work" ] || [ ! -f "$other/tables" ]; then continue; fi
-        grep -qxFf "$other/tables" "$work/tables" || continue
+        shares_a_table "$other" || continue
         job=${work%/backups}
         echo "${job##*/.quorate-restore-}" >"$other/overtaken"
         give "$1" "$other/overtaken"
@@ -83,8 +85,7 @@ end_recreation() { rm -f "$work/recreating"; }
 # Only the other job's statements still have the grants, and perhaps the indexes, of its tables.
 check_other_recreations() {
     for other in "$1"/.quorate-restore-*/backups; do
-        if [ "$other" = "$work" ] || [ ! -f "$other/recreating" ]; then continue; fi
-        grep -qxFf "$other/tables" "$work/tables" || continue
+        if [ ! -f "$other/recreating" ] || ! shares_a_table "$other"; then continue; fi
         job=${other%/backups}
         job=${job##*/.quorate-restore-}
         fail "the roll-back $job was stopped while it created tables again, so these may lack grants and indexes." \

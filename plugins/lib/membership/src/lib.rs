@@ -48,6 +48,8 @@ quorate_sdk::instantiate![
     machines::run::<Real>,
     repair::require_none as fn(&Node<Real>) -> _,
     repair::summarize as fn(&Node<Real>, _) -> _,
+    repair::summarize_without as fn(&Node<Real>, _, _) -> _,
+    repair::warn_of_absent as fn(&Node<Real>, _),
     seeds::for_new_node::<Real>,
     seeds::preview::<Real>,
     seeds::run_removal::<Real>,

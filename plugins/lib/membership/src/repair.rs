@@ -1,5 +1,5 @@
 //! Full repairs after a change of the ring.
-use crate::nodes;
+use crate::{nodes, text::addresses};
 use quorate_lifecycle::{Release, full_repair_options, repair};
 use quorate_sdk::{
     Condition, Failure, Host, Keyspace, Node, NodeFacts, NodeFactsExt, Nodetool, RepairQuery,
@@ -50,7 +50,11 @@ pub fn down_replicas<'a>(
 
 /// Returns the note that tells the operator to repair a node.
 pub fn next_step(node: &NodeFacts) -> ResultNote {
-    ResultNote::next_step(format!("run `quorate repair --node {}`", node.address))
+    ResultNote::next_step(repair_hint(node))
+}
+
+fn repair_hint(node: &NodeFacts) -> String {
+    format!("run `quorate repair --node {}`", node.address)
 }
 
 /// Repairs all ranges of the run's node with the replicas that are up. Returns the words for the
@@ -92,10 +96,6 @@ pub fn all_keyspaces<H: Host + Nodetool + Replicas>(node: &Node<H>) -> Result<St
     Ok(summarize_without(node, &absent, &unrepaired))
 }
 
-fn addresses(nodes: &[&NodeFacts]) -> String {
-    Vec::from_iter(nodes.iter().map(|it| it.address.as_str())).join(", ")
-}
-
 /// Warns before a repair that leaves out the `absent` nodes, if there are any.
 pub fn warn_of_absent(node: &Node<impl Host>, absent: &[&NodeFacts]) {
     if !absent.is_empty() {
@@ -117,7 +117,7 @@ pub fn summarize_without(
         return summarize(node, unrepaired);
     }
     node.note(ResultNote::partial(format!("the repair has left out {}", addresses(absent))));
-    let again = format!("run `quorate repair --node {}`", node.facts().address);
+    let again = repair_hint(node.facts());
     node.note(ResultNote::next_step(format!("when all nodes are up, {again}")));
     format!("repaired without {}", addresses(absent))
 }
@@ -130,9 +130,9 @@ pub fn summarize(node: &Node<impl Host>, unrepaired: &[String]) -> String {
     }
     for name in unrepaired {
         node.warn(&format!(
-            "{name} is not repaired, because a range has no other live replica: run `quorate \
-             repair --node {}` when all nodes are up",
-            node.facts().address
+            "{name} is not repaired, because a range has no other live replica: {} when all \
+             nodes are up",
+            repair_hint(node.facts())
         ));
     }
     let summary = format!("could not repair {}", unrepaired.join(", "));
