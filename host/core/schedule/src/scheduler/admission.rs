@@ -301,13 +301,15 @@ impl Admission<'_> {
     }
 
     /// Returns `true` if this waiting target is down, and starts before the runs that are held.
-    /// Otherwise they would wait for the target to come back, and the target for them to end.
+    /// Otherwise they would wait for the target to come back, and the target for them to end. But
+    /// if a held node may lack data, the target may have the only other copy.
     fn goes_before_held_runs(&self, job: &Job, node: NodeId) -> bool {
         let is_proposed = || {
             let mut groups = job.state().proposal.iter().flat_map(|proposed| &proposed.groups);
             groups.any(|group| group.nodes.contains(&node))
         };
         job.down().contains(&node)
+            && !job.state().risks_data
             && !self.affected.held_by_outage(self.readmissions).is_empty()
             && job.active_nodes().all(|id| self.readmissions.awaiting().contains(&id))
             && (job.policy().strategy != Strategy::Component || is_proposed())

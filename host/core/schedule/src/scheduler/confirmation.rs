@@ -208,12 +208,11 @@ impl Watchlist {
         };
         // A liveness signal that arrived during the round counts too.
         let suspicion =
-            observed.monitor.liveness().suspicion(node, queried_at).map(GateFailure::Suspected);
+            observed.monitor.own_suspicion(job, node, queried_at).map(GateFailure::Suspected);
         let checked = checked.and(suspicion.map_or(Ok(()), Err));
         let checked = check_change(job, round, node, checked);
-        let since = since.filter(|streak| {
-            observed.monitor.liveness().suspicion(node, streak.proved_at).is_none()
-        });
+        let since = since
+            .filter(|streak| observed.monitor.own_suspicion(job, node, streak.proved_at).is_none());
         let streak = since.filter(|streak| {
             queried_at.saturating_sub(streak.newest_ended_at) <= max_gap_ms
                 || observed.monitor.is_monitored(job, node, streak.proved_at, now)
@@ -275,7 +274,7 @@ impl Watchlist {
     ) -> Option<MonitorVerdict> {
         let (_, streak) = self.watched.get_mut(&node)?;
         let (held, liveness) = ((*streak)?, observed.monitor.liveness());
-        if let Some(suspicion) = liveness.suspicion(node, held.proved_at) {
+        if let Some(suspicion) = observed.monitor.own_suspicion(job, node, held.proved_at) {
             *streak = None;
             return Some(MonitorVerdict::Suspected(suspicion));
         }

@@ -1,7 +1,7 @@
 //! The scheduler's side of the liveness monitor: which nodes to monitor between rounds, and which
 //! times their signals cover.
 use super::restart_watch::latest_restarts;
-use crate::{Gate, Job, LivenessState, NodePhase, pick_observers};
+use crate::{Gate, Impact, Job, LivenessState, NodePhase, Suspicion, pick_observers};
 use alloc::collections::{BTreeMap, BTreeSet};
 use quorate_ring::{Liveness, NodeId};
 
@@ -39,6 +39,12 @@ impl LivenessSignals {
         &self.liveness
     }
 
+    /// Returns a suspicion against a node that the job has out. A stage without clients does not
+    /// watch those, so its signals are from before the node's run.
+    pub(super) fn own_suspicion(&self, job: &Job, node: NodeId, since: u64) -> Option<Suspicion> {
+        self.liveness.suspicion(node, since).filter(|_| !job.policy().without_clients)
+    }
+
     pub(super) fn reporters(&self) -> &BTreeSet<NodeId> {
         &self.reporters
     }
@@ -62,7 +68,8 @@ impl LivenessSignals {
         if core::mem::replace(&mut self.request_is_current, true) {
             return None;
         }
-        if !job.policy().observes() || job.policy().without_clients || job.end().is_some() {
+        let closes_ports = job.policy().without_clients;
+        if !job.policy().observes() || closes_ports && !may_stop_nodes(job) || job.end().is_some() {
             return Some(MonitorRequest::default());
         }
         self.choose_reporters(job);
@@ -80,6 +87,10 @@ impl LivenessSignals {
                 self.reporters.contains(id)
                     || !(job.topology().new_hosts.contains(id) || leaves(*id))
             });
+        }
+        if closes_ports {
+            // These may come back without clients, and must not be suspects then.
+            connections = &connections - &job.out_nodes();
         }
         Some(MonitorRequest {
             connections,
@@ -126,6 +137,12 @@ impl LivenessSignals {
         job.policy().all_gates().all(Gate::lasts_between_rounds)
             && self.liveness.was_connected_throughout(node, since, now)
     }
+}
+
+/// Returns `true` if the stage may stop Cassandra. `--impact load` does not keep it from that.
+fn may_stop_nodes(job: &Job) -> bool {
+    job.policy().impact == Impact::Down
+        || job.stage().is_some_and(|it| it.planned.impact.is_none() && it.change.is_none())
 }
 
 /// Returns the running and waiting nodes and their neighbours. Running nodes come first,

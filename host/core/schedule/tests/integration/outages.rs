@@ -1,12 +1,13 @@
 //! Outages that begin after a run was allowed, and actions of other jobs.
 
 use crate::world::{NodeBehaviour, World, racked_cluster};
-use quorate_fixtures::ClusterFixture;
+use quorate_fixtures::{ClusterFixture, with_stages};
 use quorate_ring::NodeId;
 use quorate_schedule::{
-    HoldReason, Instruction, JobEnd, JobEvent, MaxOut, NodePhase, Policy, StopCause, Strategy,
-    Suspicion,
+    HoldReason, Impact, Instruction, JobEnd, JobEvent, MaxOut, NodePhase, Policy, StopCause,
+    Strategy, Suspicion,
 };
+use serde_json::json;
 use std::collections::BTreeSet;
 
 const MINUTE: u64 = 60_000;
@@ -16,8 +17,11 @@ const RACKS: &str = "dc1 r1 2, dc1 r2 2, dc1 r3 2";
 
 /// A job on these nodes with a lookout. Node 0 has started, and goes down in half a minute.
 fn preparing(racks: &str, targets: &[u32], strategy: Strategy) -> World {
+    preparing_with(racks, targets, Policy { strategy, ..Policy::default() })
+}
+
+fn preparing_with(racks: &str, targets: &[u32], policy: Policy) -> World {
     let targets = targets.iter().copied().map(NodeId).collect();
-    let policy = Policy { strategy, ..Policy::default() };
     let mut world = World::with_targets(racked_cluster(racks), targets, policy);
     world.monitor = Some(Default::default());
     (0..2).for_each(|node| {
@@ -244,6 +248,32 @@ fn dead_target_starts_before_the_run_that_it_holds() {
         );
         assert_eq!(world.start_order(), [0, 4, 2]);
         assert!(world.continued[0].0 >= world.confirmed_at(4).unwrap());
+    }
+}
+
+#[test]
+fn dead_target_waits_for_a_run_that_may_lack_data() {
+    let stages = json!([{"name": "scrub", "strategy": "one", "risks-data": true}]);
+    let mut world = preparing_with(RACKS, &[0, 4], with_stages(Policy::default(), stages));
+    world.down.insert(NodeId(4));
+    world.advance(1_000);
+    assert_eq!((world.advance(10 * MINUTE), world.start_order()), (None, vec![0]));
+    world.down.clear();
+    assert_eq!(world.advance(10 * MINUTE), Some(JobEnd::Completed));
+}
+
+#[test]
+fn stage_without_clients_watches_the_neighbours() {
+    for impact in [Impact::Down, Impact::Load] {
+        let stages = json!([{"name": "scrub", "without-clients": true}]);
+        let mut policy = with_stages(Policy::default(), stages);
+        policy.stages[0].impact = impact;
+        let mut world = preparing_with(RACKS, &[0], policy);
+        assert!(!world.monitor.as_ref().unwrap().connections.contains(&NodeId(0)));
+        world.down.insert(NodeId(4));
+        world.advance(1_000);
+        world.advance(MINUTE);
+        assert_eq!(world.held, [NodeId(0)].into());
     }
 }
 
