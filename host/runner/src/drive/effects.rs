@@ -29,6 +29,10 @@ impl Driver {
     pub(super) async fn execute_effects(&mut self) -> Result<Option<JobEnd>, RunnerError> {
         let mut batch = Batch { records: Vec::new(), starts: Vec::new(), decided_at: self.now() };
         let mut job_end = None;
+        // The tasks that start below may name a node that has only just joined.
+        if self.scheduler.job().topology().nodes.len() > self.locator.targets().len() {
+            self.apply_new_topology();
+        }
         // Publish before any await: runs and the lease task work concurrently with this loop.
         self.must_ask.send_replace(self.scheduler.needs_readmission().clone());
         self.admitted_down.send_replace(self.scheduler.admitted_while_down().clone());

@@ -78,6 +78,8 @@ impl LivenessMonitor {
     /// Watches exactly the nodes of this request from now on.
     pub(crate) fn reconfigure(&mut self, request: &MonitorRequest) {
         let context = &self.context;
+        let is_known = |node: &NodeId| node.index() < context.locator.targets().len();
+        debug_assert!(request.connections.iter().chain(&request.reporters).all(is_known));
         publish_deadlines(&context.stable_deadlines, &request.ping_at);
         for node in sync_tasks(&mut self.ping_tasks, &request.connections, |node| {
             context.clone().watch_port(node)
