@@ -1,5 +1,6 @@
 //! `quorate node show` and `quorate node log`.
 use crate::{
+    long_down::kill_days_ago,
     server::ServerEnv,
     test_env::{TestEnv, send_signal},
 };
@@ -58,6 +59,22 @@ async fn answers_until_the_whole_ring_is_down() {
         .assert_stdout(&format!("{second}: it was stopped in an orderly way"))
         .assert_stdout(&format!("{third}: its machine does not answer"));
     assert_eq!(node(&["log", &seed, "--warnings"]).await.code(0).out, error);
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_seed_host_does_not_hide_a_long_downtime() {
+    let env = saved_cluster().await;
+    kill_days_ago(&env, 2, 11).await;
+    let (dead, config) = (env.sim.address(2), env.sim.ssh_config().display().to_string());
+    let shown = env.run_cli(&["node", "show", &dead, "--seed-host", &dead, "-F", &config]).await;
+    let shown = shown.code(1).out;
+    let hint = shown.lines().find(|line| line.ends_with("LIVE_NODE")).expect(&shown);
+    assert!(shown.find(hint) < shown.find("service cassandra start"), "{shown}");
+    let hint = hint.trim().trim_start_matches("quorate ").replace("LIVE_NODE", "@0");
+    env.expect_cli(&hint, 1, "It would bring deleted rows back").await;
+    let named = "node show @2 -c prod --seed-host @0";
+    env.expect_cli(named, 1, "It would bring deleted rows back").await;
     env.shutdown().await;
 }
 

@@ -19,6 +19,8 @@ const MAX_REBOOT_S: u64 = 900;
 const CLOCK_SLACK_S: u64 = 30;
 /// A disk with less room than two commit log segments is full.
 const MIN_FREE_BYTES: u64 = 64 << 20;
+/// The command that controls Cassandra when no job can run.
+const SERVICE: &str = "sudo service cassandra";
 
 /// The reason why a node does not serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -197,11 +199,23 @@ impl DownCause {
 
 /// Returns the next steps, each a sentence and a command line. `flags` select the cluster.
 pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
+    let mut steps = steps_for_cause(node, flags);
+    // No job checks the downtime before such a start.
+    if let Some(start) = steps.iter().position(|(_, line)| line.starts_with(SERVICE)) {
+        let sentence = "Do not start it if it was down for longer than gc_grace_seconds while \
+                        other nodes ran. If a node is up, ask there";
+        let line = format!("quorate node show {}{flags} --seed-host LIVE_NODE", node.name);
+        steps.insert(start, (sentence, line));
+    }
+    steps
+}
+
+fn steps_for_cause(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
     let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
     // Both jobs need a ring.
     let job_or_service = |job: &str, verb: &str| match node.member {
         Some(_) => on_node(job),
-        None => format!("sudo service cassandra {verb}  # on {}; seeds first", node.name),
+        None => format!("{SERVICE} {verb}  # on {}; seeds first", node.name),
     };
     let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
         true => job_or_service("node start", "start"),
