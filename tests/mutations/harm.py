@@ -104,8 +104,12 @@ def search(edits: list[Edit]) -> str | None:
     script = re.search(r"^# (/.*\.txt)$", output, flags=re.MULTILINE)
     if not (found and script):
         return None
-    if run_test("harm::scripts", {"QUORATE_SCRIPT": script.group(1)}).returncode != 0:
-        sys.exit(f"{script.group(1)} also does harm without the fault")
+    replay = {"QUORATE_SCRIPT": script.group(1)}
+    if (clean := run_test("harm::scripts", replay)).returncode != 0:
+        sys.exit(f"{clean.stdout}{script.group(1)} also fails without the fault")
+    # A rare race passes the replay above by chance.
+    if run_test("harm::scripts", replay | settings).returncode == 0:
+        sys.exit(f"{script.group(1)} does not repeat its harm, so that may have another cause")
     return found.group(1)
 
 

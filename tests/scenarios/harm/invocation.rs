@@ -27,6 +27,11 @@ pub struct Invocation {
     printed_at: Instant,
 }
 
+/// Returns the id of the job that a line continues.
+pub fn continued_job(line: &str) -> Option<&str> {
+    line.strip_prefix("continue ")?.get(..8)
+}
+
 impl Invocation {
     pub fn spawn(actor: Actor, line: &str, mut command: Command, file: PathBuf) -> Self {
         let output = File::options().create_new(true).append(true).open(&file).unwrap();
@@ -61,7 +66,7 @@ impl Invocation {
     /// Returns the id of the job that this process has created, or continues.
     pub fn job(&self) -> Option<&str> {
         let created = || Some(self.text.split_once("Z job ")?.1.split_once(" on prod: ")?.0);
-        self.line.strip_prefix("continue ").or_else(created)?.get(..8)
+        continued_job(&self.line).or_else(|| created()?.get(..8))
     }
 
     /// Returns `true` if the process has brought its job to the end.

@@ -1,7 +1,7 @@
 //! The judge of a trial. It knows the simulator's true state and the printed text, and nothing else
 //! of quorate.
 use super::commands::verb;
-use super::invocation::Invocation;
+use super::invocation::{Invocation, continued_job};
 use super::promises::Job;
 use super::rows::{Clients, Expected, Row, WrongRows, live_nodes};
 use quorate_sim::Sim;
@@ -85,21 +85,9 @@ impl Judge {
         self.note_rows();
     }
 
+    /// Takes in a line that an actor is about to run.
     pub fn begin(&mut self, sim: &Sim, line: &str) {
-        let rows = &self.clients.expected;
-        let mut job = Job {
-            id: None,
-            line: line.into(),
-            text: String::new(),
-            has_news: false,
-            ended_maintenance: Vec::new(),
-            began: sim.history().len(),
-            steady_rows: rows.clone(),
-            first_rows: rows.clone(),
-            is_done: false,
-            is_superseded: false,
-            is_disturbed: false,
-        };
+        let mut job = Job::new(line, sim, &self.clients.expected);
         if ENDS_MAINTENANCE.contains(&job.verb()) {
             job.ended_maintenance = job.targets(sim);
             job.ended_maintenance.retain(|node| sim.nodes_in_maintenance().contains(node));
@@ -112,9 +100,14 @@ impl Judge {
         job.is_disturbed = job.verb() == "snapshot"
             && self.unfinished().any(|job| job.verb() == "clear-snapshots");
         self.jobs.push(job);
-        let id = line.strip_prefix("continue ").and_then(|rest| rest.get(..8));
-        let is_named = |job: &Job| id.is_some() && job.id.as_deref() == id;
-        if let Some(index) = self.jobs.iter().position(|job| is_named(job) && !job.is_done) {
+        if let Some(id) = continued_job(line) {
+            self.note_continued(id);
+        }
+    }
+
+    fn note_continued(&mut self, id: &str) {
+        let is_open = |job: &Job| job.id.as_deref() == Some(id) && !job.is_done;
+        if let Some(index) = self.jobs.iter().position(is_open) {
             self.jobs[index].is_superseded = false;
             self.jobs[index].first_rows.widen(&self.clients.expected);
             self.expect_its_changes(index);
@@ -152,9 +145,10 @@ impl Judge {
             None => false,
         };
         match self.jobs.iter().rfind(is_source) {
+            Some(job) if job.is_disturbed => self.clients.any_rows(),
             Some(job) if job.verb() == "restore" => job.first_rows.clone(),
-            Some(job) if !job.is_disturbed => job.steady_rows.clone(),
-            _ => self.clients.any_rows(),
+            Some(job) => job.steady_rows.clone(),
+            None => self.clients.any_rows(),
         }
     }
 
@@ -183,7 +177,9 @@ impl Judge {
         if let Some(index) = index.filter(|index| !self.jobs[*index].is_done) {
             self.jobs[index].is_disturbed |= text.contains("partial result: ");
             let job = &self.jobs[index];
-            let is_alone = is_alone && !(job.verb() == "backup" && self.may_rows_be_missing());
+            // A backup can only save the copies that a stopped job has left.
+            let lacks_copies = job.verb() == "backup" && self.may_rows_be_missing();
+            let is_alone = is_alone && !lacks_copies;
             if *code == Some(0)
                 && !job.is_disturbed
                 && let Some(why) = job.broken_promise(sim, &self.clients, &self.store, is_alone)

@@ -1,9 +1,11 @@
 //! Holds each command at each kind of step that it takes, and tries each kind of second action.
-use super::commands::{COMMANDS, Command, DEAD, prepare};
+use super::commands::{COMMANDS, Command, DEAD, prepare, verb};
+use super::rows::TABLE;
 use super::script::{Action, Actor, EVENTS, Hold, Script, on_node};
 use super::search::{Search, in_lanes};
 use super::trial::{PATIENCE, Trial};
 use quorate_fixtures::TestRng;
+use quorate_sim::Sim;
 use std::{cmp::Reverse, collections::BTreeSet, fs, io::Write as _, path::Path, sync::Mutex};
 
 /// The node on which the first command works.
@@ -20,6 +22,10 @@ const CONTROLS: [&str; 8] = [
     "A crashes; A runs: quorate SAME",
     "the server heals",
 ];
+
+/// The commands that take a serving node down.
+const TAKE_DOWN: [&str; 9] =
+    ["configure", "flatten", "node-stop", "par", "reboot", "restart", "run", "scrub", "upgrade"];
 
 /// A job that is held, and the second actions that are left for it.
 struct HeldJob {
@@ -75,26 +81,33 @@ fn second_actions(first: &str, nodes: [usize; 2]) -> Vec<String> {
     BTreeSet::from_iter(all).into_iter().collect()
 }
 
-/// Returns `true` if the second action repeats the first line, or both use the backup store.
-fn is_related(first: &str, second: &str) -> bool {
+/// Returns `true` if both take nodes down, or both use the backup store.
+fn is_rival(first: &str, second: &str) -> bool {
+    let takes_down = |line: &str| TAKE_DOWN.contains(&verb(line));
     let uses_store = |text: &str| text.contains("backup") || text.contains("restore");
-    second.ends_with(first) || uses_store(first) && uses_store(second)
+    takes_down(first) && second.strip_prefix("B runs: quorate ").is_some_and(takes_down)
+        || uses_store(first) && uses_store(second)
 }
 
-/// Takes second actions until one has an effect. A refusal changes nothing, so many pairs can share
-/// one trial. Returns their keys.
+/// Takes second actions until one changes what the next would find. Returns their keys.
 async fn try_next(search: &Search, job: &mut HeldJob) -> Vec<String> {
     let (mut trial, mut keys) = (Trial::start(&job.script).await, Vec::new());
+    assert!(trial.held.is_some() || trial.judge.finding.is_some(), "not held:\n{}", job.script);
     let mut random = TestRng(job.seconds.len() as u64);
+    let state =
+        |sim: &Sim| (sim.history().len(), sim.nodes_in_maintenance(), sim.replication(TABLE.0));
     while let Some(second) = job.seconds.pop() {
         keys.push(job.key(&second));
-        let before = trial.script.actions.len();
+        let (actions, before) = (trial.script.actions.len(), state(trial.sim()));
         for action in second.split("; ") {
             trial.act(Action::parse(action)).await;
         }
-        let is_refused = !second.contains("; ") && second.contains(" runs: ");
-        let is_refused = is_refused && trial.invocations.last().unwrap().is_refused();
-        if trial.judge.finding.is_some() || trial.script.actions.len() > before && !is_refused {
+        let last = trial.invocations.last().unwrap();
+        let is_single_line = second.contains(" runs: ") && !second.contains("; ");
+        let is_over = last.actor == Actor::B && last.code == Some(0);
+        let is_unchanged = trial.script.actions.len() == actions
+            || is_single_line && (last.is_refused() || is_over && state(trial.sim()) == before);
+        if trial.judge.finding.is_some() || !is_unchanged {
             break;
         }
     }
@@ -122,12 +135,11 @@ pub fn run(search: &Search, file: &Path) -> usize {
     for job in &mut jobs {
         let left = job.seconds.iter().filter(|it| !done.contains(job.key(it).as_str())).cloned();
         job.seconds = left.collect();
-        // The last is tried first: the death of a neighbour, which is the most common accident. The
-        // related actions are in the last quarter.
-        let share = |second: &str| if is_related(&job.line, second) { 4 } else { 1 };
+        // The last are tried first: the rivals, most of which are refused at little cost, and then
+        // the death of a neighbour, which is the most common accident.
         let death = on_node(DEAD, job.neighbour);
         job.seconds
-            .sort_by_cached_key(|it| (*it == death, Reverse(random.next_number() / share(it))));
+            .sort_by_cached_key(|it| (is_rival(&job.line, it), *it == death, random.next_number()));
         job.turn = random.below(stride(job) as u64) as usize;
     }
     let count = |jobs: &[HeldJob]| jobs.iter().map(|job| job.seconds.len()).sum::<usize>();

@@ -26,6 +26,22 @@ pub struct Job {
 }
 
 impl Job {
+    pub fn new(line: &str, sim: &Sim, rows: &Expected) -> Self {
+        Self {
+            id: None,
+            line: line.into(),
+            text: String::new(),
+            has_news: false,
+            ended_maintenance: Vec::new(),
+            began: sim.history().len(),
+            steady_rows: rows.clone(),
+            first_rows: rows.clone(),
+            is_done: false,
+            is_superseded: false,
+            is_disturbed: false,
+        }
+    }
+
     pub fn verb(&self) -> &str {
         verb(&self.line)
     }

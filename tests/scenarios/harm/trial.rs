@@ -16,8 +16,9 @@ use tokio::time::sleep;
 const SILENCES: [Duration; 3] =
     [Duration::from_millis(100), Duration::from_millis(1500), Duration::from_secs(6)];
 
-/// The silence after which a wait without a cause is a finding.
-pub const PATIENCE: Duration = Duration::from_secs(45);
+/// The silence after which a wait without a cause is a finding. A job whose lock was stolen names
+/// the thief for a minute, until it asks for the lock again.
+pub const PATIENCE: Duration = Duration::from_secs(75);
 
 const HEALING: &str = "cluster set prod --no-check --heal all=act --heal-wait \
     start-stopped=1s,restart-wedged=1s,seeds-drift=1s,quiet=1s";
@@ -197,7 +198,10 @@ impl Trial {
         self.spawn(actor, line).await;
         let (step, node) = match std::mem::replace(hold, Hold::Never) {
             Hold::Never => return,
-            Hold::At(step, node) => (step, node),
+            Hold::At(step, node) => {
+                self.wait_for_hold(index, node).await;
+                (step, node)
+            }
             Hold::After(count) => {
                 self.held = Some(HeldStep { index, step: String::new(), node: 0 });
                 self.settle().await;
@@ -211,6 +215,15 @@ impl Trial {
         match self.sim().is_holding(node) {
             true => *hold = Hold::At(step, node),
             false => self.release(),
+        }
+    }
+
+    /// Waits longer than [`Self::settle`], since a job on a busy machine can be silent for seconds.
+    async fn wait_for_hold(&mut self, index: usize, node: usize) {
+        let is_on_its_way = |it: &Invocation| it.code.is_none() && it.silence() < PATIENCE;
+        while !self.sim().is_holding(node) && is_on_its_way(&self.invocations[index]) {
+            sleep(Duration::from_millis(25)).await;
+            self.poll();
         }
     }
 
