@@ -116,6 +116,16 @@ impl Scheduler {
         self.effects.pop_front()
     }
 
+    /// Returns `true` if an effect that is not taken yet records a new topology.
+    pub fn has_new_topology(&self) -> bool {
+        self.effects.iter().any(|effect| {
+            matches!(
+                effect,
+                Effect::Record(Transition::TopologyRead(_) | Transition::TopologyChanged(_))
+            )
+        })
+    }
+
     /// Why each waiting node waits, as of the newest event.
     pub fn holds(&self) -> &BTreeMap<NodeId, HoldReason> {
         &self.holds

@@ -29,8 +29,8 @@ impl Driver {
     pub(super) async fn execute_effects(&mut self) -> Result<Option<JobEnd>, RunnerError> {
         let mut batch = Batch { records: Vec::new(), starts: Vec::new(), decided_at: self.now() };
         let mut job_end = None;
-        // The tasks that start below may name a node that has only just joined.
-        if self.scheduler.job().topology().nodes.len() > self.locator.targets().len() {
+        // The job has its new topology already, so each task below may name a node that has joined.
+        if self.scheduler.has_new_topology() {
             self.apply_new_topology();
         }
         // Publish before any await: runs and the lease task work concurrently with this loop.
@@ -56,12 +56,6 @@ impl Driver {
             }
             if let Effect::Record(transition) = effect {
                 let at = self.now();
-                if matches!(
-                    transition,
-                    Transition::TopologyRead(_) | Transition::TopologyChanged(_)
-                ) {
-                    self.apply_new_topology();
-                }
                 if let Transition::Machine { event: MachineEvent::Created(_), .. } = transition {
                     self.locator.add_new_addresses(self.scheduler.job().topology().clone());
                     self.restart_rounds();
