@@ -19,8 +19,6 @@ const MAX_REBOOT_S: u64 = 900;
 const CLOCK_SLACK_S: u64 = 30;
 /// A disk with less room than two commit log segments is full.
 const MIN_FREE_BYTES: u64 = 64 << 20;
-/// The command that controls Cassandra when no job can run.
-const SERVICE: &str = "sudo service cassandra";
 
 /// The reason why a node does not serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -199,23 +197,11 @@ impl DownCause {
 
 /// Returns the next steps, each a sentence and a command line. `flags` select the cluster.
 pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
-    let mut steps = steps_for_cause(node, flags);
-    // No job checks the downtime before such a start.
-    if let Some(start) = steps.iter().position(|(_, line)| line.starts_with(SERVICE)) {
-        let sentence = "Do not start it if it was down for longer than gc_grace_seconds while \
-                        other nodes ran. If a node is up, ask there";
-        let line = format!("quorate node show {}{flags} --seed-host LIVE_NODE", node.name);
-        steps.insert(start, (sentence, line));
-    }
-    steps
-}
-
-fn steps_for_cause(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
     let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
     // Both jobs need a ring.
     let job_or_service = |job: &str, verb: &str| match node.member {
         Some(_) => on_node(job),
-        None => format!("{SERVICE} {verb}  # on {}; seeds first", node.name),
+        None => format!("sudo service cassandra {verb}  # on {}; seeds first", node.name),
     };
     let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
         true => job_or_service("node start", "start"),
@@ -223,6 +209,20 @@ fn steps_for_cause(node: &NodeReading, flags: &str) -> Vec<(&'static str, String
         false if node.condition.mark.is_some() => on_node("node start"),
         false => job_or_service("restart --node", "restart"),
     };
+    let mut steps = steps_for_cause(node, flags, start.clone());
+    // Without a ring, nothing checks the downtime before the start.
+    if node.member.is_none()
+        && let Some(index) = steps.iter().position(|(_, line)| *line == start)
+    {
+        let sentence = "Do not start it if it was down for longer than gc_grace_seconds while \
+                        other nodes ran. If another node is up, name it as the seed host";
+        steps.insert(index, (sentence, on_node("node show") + " --seed-host LIVE_NODE"));
+    }
+    steps
+}
+
+fn steps_for_cause(node: &NodeReading, flags: &str, start: String) -> Vec<(&'static str, String)> {
+    let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
     let find_job = ("If an unfinished job has closed the port, finish it", "quorate jobs".into());
     let replace = on_node("replace --node") + " --dry-run";

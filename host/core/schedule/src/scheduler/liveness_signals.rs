@@ -39,8 +39,8 @@ impl LivenessSignals {
         &self.liveness
     }
 
-    /// Returns a suspicion against a node that the job has out. A stage without clients does not
-    /// watch those, so its signals are from before the node's run.
+    /// Returns a suspicion against a node that the job has out. There is none in a stage without
+    /// clients: it does not watch such a node, so any signal is older than the node's run.
     pub(super) fn own_suspicion(&self, job: &Job, node: NodeId, since: u64) -> Option<Suspicion> {
         self.liveness.suspicion(node, since).filter(|_| !job.policy().without_clients)
     }
