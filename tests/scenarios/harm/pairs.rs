@@ -89,25 +89,30 @@ fn is_rival(first: &str, second: &str) -> bool {
         || uses_store(first) && uses_store(second)
 }
 
+/// Returns `false` if the action was impossible or refused, or has ended and changed no node.
+async fn take_second_action(trial: &mut Trial, second: &str) -> bool {
+    let state =
+        |sim: &Sim| (sim.history().len(), sim.nodes_in_maintenance(), sim.replication(TABLE.0));
+    let (actions, before) = (trial.script.actions.len(), state(trial.sim()));
+    for action in second.split("; ") {
+        trial.act(Action::parse(action)).await;
+    }
+    let last = trial.invocations.last().unwrap();
+    let is_single_line = second.contains(" runs: ") && !second.contains("; ");
+    let is_over = last.actor == Actor::B && last.code == Some(0);
+    let is_unchanged = last.is_refused() || is_over && state(trial.sim()) == before;
+    trial.script.actions.len() > actions && !(is_single_line && is_unchanged)
+}
+
 /// Takes second actions until one changes what the next would find. Returns their keys.
 async fn try_next(search: &Search, job: &mut HeldJob) -> Vec<String> {
     let (mut trial, mut keys) = (Trial::start(&job.script).await, Vec::new());
     assert!(trial.held.is_some() || trial.judge.finding.is_some(), "not held:\n{}", job.script);
     let mut random = TestRng(job.seconds.len() as u64);
-    let state =
-        |sim: &Sim| (sim.history().len(), sim.nodes_in_maintenance(), sim.replication(TABLE.0));
     while let Some(second) = job.seconds.pop() {
         keys.push(job.key(&second));
-        let (actions, before) = (trial.script.actions.len(), state(trial.sim()));
-        for action in second.split("; ") {
-            trial.act(Action::parse(action)).await;
-        }
-        let last = trial.invocations.last().unwrap();
-        let is_single_line = second.contains(" runs: ") && !second.contains("; ");
-        let is_over = last.actor == Actor::B && last.code == Some(0);
-        let is_unchanged = trial.script.actions.len() == actions
-            || is_single_line && (last.is_refused() || is_over && state(trial.sim()) == before);
-        if trial.judge.finding.is_some() || !is_unchanged {
+        let has_changed = take_second_action(&mut trial, &second).await;
+        if has_changed || trial.judge.finding.is_some() {
             break;
         }
     }
