@@ -56,7 +56,7 @@ FAULTS = {
         Edit("host/core/schedule/src/scheduler/restart_watch.rs", "(may_restart\n", "(may_restart && false\n")
     ],
     "backup-ignores-a-roll-back": [
-        Edit("plugins/commands/backup/src/restores.rs", "restore.state != RestoreState::Prepared", "false")
+        Edit("plugins/lib/backup-store/src/restore_jobs.rs", "restore.state != RestoreState::Prepared", "false")
     ],
     "undo-names-an-empty-snapshot": [
         Edit("plugins/commands/restore/src/roll_back.rs", "if !marked.is_empty() {", "if false {"),

@@ -7,7 +7,6 @@ mod logic;
 mod medusa;
 mod preview;
 mod purge;
-mod restores;
 mod snapshot;
 mod stages;
 mod views;

@@ -2,11 +2,11 @@
 use crate::{
     by_command,
     differential::{self, NodeUpload},
-    list, medusa, preview, purge, restores,
+    list, medusa, preview, purge,
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
-use quorate_backup_store::{OldSnapshots, Store};
+use quorate_backup_store::{OldSnapshots, Store, check_restores};
 use quorate_lifecycle::{DirectorySettings, Paths, check_tag};
 use quorate_node_data::Transfer;
 use quorate_sdk::{
@@ -64,7 +64,7 @@ fn dispatch<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backu
     }
     match method {
         Method::Medusa => {
-            let check = || check_restores(node, args, &tag);
+            let check = || check_for_medusa(node, args, &tag);
             match node.stage()? {
                 MedusaStage::Snapshot => medusa::take_snapshot(node, &tag, &check),
                 MedusaStage::Medusa => medusa::upload(node, &tag, &check),
@@ -87,14 +87,14 @@ fn find_snapshot<'a, H: Host + Script + Files>(
     Ok((NodeSnapshot { node, tag, directories: settings.sstables()? }, settings))
 }
 
-/// Makes the check of [`restores`] for Medusa, which works even if quorate finds no paths.
-fn check_restores<H: Host + Script + Files + Backups>(
+/// Makes the check of restores for Medusa, which works even if quorate finds no paths.
+fn check_for_medusa<H: Host + Script + Files + Backups>(
     node: &Node<H>,
     args: &Args,
     tag: &str,
 ) -> Result<(), Failure> {
     let warning = match find_snapshot(node, args, tag.into()) {
-        Ok((snapshot, _)) => restores::check(node, &snapshot.directories, &[])?,
+        Ok((snapshot, _)) => check_restores(node, &snapshot.directories, &[])?,
         Err(failure) => Some(format!("cannot look for an unfinished restore: {failure}")),
     };
     warning.iter().for_each(|text| node.warn(text));

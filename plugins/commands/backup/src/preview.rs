@@ -1,7 +1,6 @@
 //! The stage of a dry run, which changes nothing on the node or in the store.
-use crate::{
-    differential::owns_data, restores, snapshot::NodeSnapshot, stages::Method, views::add_views,
-};
+use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method, views::add_views};
+use quorate_backup_store::check_restores;
 use quorate_lifecycle::TableChoice;
 use quorate_membership::text;
 use quorate_node_data::{Transfer, answer, query_views, step};
@@ -32,7 +31,7 @@ pub(crate) fn run<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups
     known.sort();
     known.dedup();
     scope.names().iter().try_for_each(|name| TableChoice::check_exists(name, &known))?;
-    if let Some(warning) = restores::check(node, &snapshot.directories, scope.names())? {
+    if let Some(warning) = check_restores(node, &snapshot.directories, scope.names())? {
         node.warn(&warning);
     }
     if let Method::Store(options) = method {

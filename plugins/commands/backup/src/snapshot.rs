@@ -1,8 +1,6 @@
 //! Takes and clears the snapshot of one node.
-use crate::{
-    restores,
-    views::{unbuilt_views, with_views},
-};
+use crate::views::{unbuilt_views, with_views};
+use quorate_backup_store::check_restores;
 use quorate_lifecycle::{DirectorySettings, Line, Release, clear_snapshot};
 use quorate_node_data::{BackupManifest, CHECK_SSTABLES_SCRIPT, Origin, Transfer, answer, step};
 use quorate_sdk::{
@@ -66,7 +64,7 @@ impl<H: Host + Nodetool + Replicas + Script + Cql> NodeSnapshot<'_, H> {
     }
 
     /// Takes the snapshot of `scope` and of the `extra` keyspaces. The tag must be claimed. Returns
-    /// the warning of [`restores::check`] too.
+    /// the warning of [`check_restores`] too.
     pub(crate) fn take(
         &self,
         scope: &Transfer,
@@ -76,7 +74,7 @@ impl<H: Host + Nodetool + Replicas + Script + Cql> NodeSnapshot<'_, H> {
         H: Backups,
     {
         // A restore may end, or begin, between a check and the snapshot.
-        let check = || restores::check(self.node, &self.directories, scope.names());
+        let check = || check_restores(self.node, &self.directories, scope.names());
         let taken = check().and_then(|earlier| {
             self.take_and_check(scope, extra)?;
             Ok(check()?.or(earlier))

@@ -1,10 +1,47 @@
-//! The output of `backups purge`, and the snapshots that it clears.
+//! The output of `backups purge`, and its work on the nodes.
 use crate::report::{backup_table, json_line, print, table, to_json};
-use quorate_backup_store::{Backup, OldSnapshots, Purge, PurgeResult, PurgeTarget, Store};
+use quorate_backup_store::{
+    Backup, OldSnapshots, Purge, PurgeResult, PurgeTarget, Store, find_open_restore,
+};
 use quorate_lifecycle::Paths;
 use quorate_membership::text::utc;
-use quorate_sdk::{Args, Backups, Failure, Files, Host, Nodetool, Outcome, Results, Script};
+use quorate_sdk::{
+    Args, Backups, Failure, Files, Host, Node, Nodetool, Outcome, Remedy, Results, Script,
+};
 use serde_json::{Map, json};
+
+/// Refuses a purge by rules during a restore, since the newest backups may then lack rows.
+pub(crate) fn check_restores<H: Host + Script + Files + Backups>(
+    store: &Store<'_, H>,
+    purge: &Purge<'_>,
+    args: &Args,
+) -> Result<(), Failure> {
+    let node = store.node();
+    if purge.target.tag().is_some() || is_machine(node) || store.cluster() != node.context().cluster
+    {
+        return Ok(());
+    }
+    let found = data_directories(node, args).and_then(|all| find_open_restore(node, &all));
+    match found.map(|why| why.map(|why| format!("cannot purge, because {why}"))) {
+        Ok(None) => {}
+        Ok(Some(text)) if purge.is_dry_run => node.warn(&text),
+        Ok(Some(text)) => return Err(Failure::new("refused", text).with_remedy(Remedy::NewJob)),
+        Err(failure) => node.warn(&format!("cannot look for an unfinished restore: {failure}")),
+    }
+    Ok(())
+}
+
+/// Returns `true` on the machine of `--machine`, which is no node.
+fn is_machine(node: &Node<impl Host>) -> bool {
+    !node.context().new_hosts.is_empty()
+}
+
+fn data_directories<H: Host + Script + Files>(
+    node: &Node<H>,
+    args: &Args,
+) -> Result<Vec<String>, Failure> {
+    Paths::find(node, args)?.directory_settings(node)?.with_working_directory(node)?.sstables()
+}
 
 /// Removes the backups' records, and prints the backups. A dry run says why each other one stays.
 pub(crate) fn expire<H: Host + Script + Files + Backups + Results>(
@@ -50,15 +87,12 @@ pub(crate) fn clear_snapshots<H: Host + Script + Files + Nodetool + Backups>(
     args: &Args,
 ) {
     let node = store.node();
-    // The machine of `--machine` is no node.
-    if !node.context().new_hosts.is_empty() {
+    if is_machine(node) {
         return;
     }
     let purged = target.tag().filter(|_| store.cluster() == node.context().cluster);
-    let cleared = Paths::find(node, args).and_then(|paths| {
-        let settings = paths.directory_settings(node)?.with_working_directory(node)?;
-        OldSnapshots::new(node, &settings.sstables()?, Some(store)).clear_abandoned(purged)
-    });
+    let cleared = data_directories(node, args)
+        .and_then(|all| OldSnapshots::new(node, &all, Some(store)).clear_abandoned(purged));
     if let Err(failure) = cleared {
         node.warn(&format!("cannot look for abandoned snapshots: {failure}"));
     }

@@ -193,7 +193,10 @@ fn dispatch<H: Host + Script + Files + Nodetool + Backups + Results>(
             purge::clear_snapshots(&store, &purge.target, args);
             store.sweep(purge)
         }
-        Action::Purge(purge) => purge::expire(&store, purge, options.is_json),
+        Action::Purge(purge) => {
+            purge::check_restores(&store, purge, args)?;
+            purge::expire(&store, purge, options.is_json)
+        }
     }
 }
 

@@ -92,10 +92,14 @@ fn unfinished_restore_keeps_its_source_from_a_purge() {
         site.sh(&format!(": >{work}/{file}"));
         let summary = site.backup(job, keep_one.clone()).unwrap();
         assert!(summary.starts_with("nothing is purged, because the restore other"), "{summary}");
+        let message = site.backups("purge", keep_one.clone()).unwrap_err().message;
+        assert!(message.starts_with("cannot purge, because the restore other"), "{message}");
         site.sh(&format!("rm {work}/{file} value-snapshot"));
     }
     assert_eq!(site.complete_tags().len(), 4);
     site.sh(&format!(r#": >{work}/offered; echo '"closed"' >job-other"#));
+    site.backups("purge", keep_one.clone()).unwrap();
+    assert_eq!(site.complete_tags(), ["backup-5"]);
     site.backup("6", keep_one).unwrap();
     assert_eq!(site.complete_tags(), ["backup-6"]);
 }

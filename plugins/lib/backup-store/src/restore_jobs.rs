@@ -1,5 +1,5 @@
 //! Keeps the tables of an unfinished restore from replacing good backups.
-use quorate_backup_store::{RestoreState, UnfinishedRestore, undo_command};
+use crate::{RestoreState, UnfinishedRestore, undo_command};
 use quorate_sdk::{Backups, Failure, Host, JobState, Node, Remedy, Script};
 
 /// An unfinished restore with the state of its job.
@@ -23,18 +23,15 @@ impl RestoreJob {
 
 /// Refuses a backup of these keyspaces and tables in the middle of their roll-back; no name means
 /// all data. Returns a warning if another restore may have left them without some rows.
-pub(crate) fn check<H: Host + Script + Backups>(
+///
+/// # Errors
+/// The refusal, or the node cannot be reached.
+pub fn check_restores<H: Host + Script + Backups>(
     node: &Node<H>,
     directories: &[String],
     names: &[String],
 ) -> Result<Option<String>, Failure> {
-    let mut jobs = Vec::new();
-    for restore in UnfinishedRestore::list(node, directories, names)? {
-        if restore.state != RestoreState::Prepared {
-            let is_closed = node.host().job_state(&restore.job)? == JobState::Closed;
-            jobs.push(RestoreJob { restore, is_closed });
-        }
-    }
+    let jobs = list_jobs(node, directories, names)?;
     let roll_backs = Vec::from_iter(jobs.iter().filter(|job| job.is_roll_back()));
     if let [first, ..] = roll_backs[..]
         && let Some(last) = roll_backs.iter().rfind(|job| job.has_truncated())
@@ -43,11 +40,41 @@ pub(crate) fn check<H: Host + Script + Backups>(
         let why = describe_refusal(&first.restore, last, &describe_removal(ids));
         return Err(Failure::new("refused", why).with_remedy(Remedy::NewJob));
     }
-    let doubtful = jobs.iter().find(|job| job.is_roll_back() || !job.is_closed);
-    Ok(doubtful.map(|RestoreJob { restore: UnfinishedRestore { job, .. }, .. }| {
-        let removal = describe_removal([job.as_str()].into_iter());
-        format!("the restore {job} has not ended, so rows may be missing: finish it, or {removal}")
-    }))
+    Ok(describe_doubt(&jobs))
+}
+
+/// Names a restore that may have left any table without some rows. Its source must not expire.
+///
+/// # Errors
+/// The node cannot be reached.
+pub fn find_open_restore<H: Host + Script + Backups>(
+    node: &Node<H>,
+    directories: &[String],
+) -> Result<Option<String>, Failure> {
+    Ok(describe_doubt(&list_jobs(node, directories, &[])?))
+}
+
+fn list_jobs<H: Host + Script + Backups>(
+    node: &Node<H>,
+    directories: &[String],
+    names: &[String],
+) -> Result<Vec<RestoreJob>, Failure> {
+    let mut jobs = Vec::new();
+    for restore in UnfinishedRestore::list(node, directories, names)? {
+        if restore.state != RestoreState::Prepared {
+            let is_closed = node.host().job_state(&restore.job)? == JobState::Closed;
+            jobs.push(RestoreJob { restore, is_closed });
+        }
+    }
+    Ok(jobs)
+}
+
+fn describe_doubt(jobs: &[RestoreJob]) -> Option<String> {
+    let job = &jobs.iter().find(|job| job.is_roll_back() || !job.is_closed)?.restore.job;
+    let removal = describe_removal([job.as_str()].into_iter());
+    Some(format!(
+        "the restore {job} has not ended, so rows may be missing: finish it, or {removal}"
+    ))
 }
 
 fn describe_removal<'a>(jobs: impl Iterator<Item = &'a str>) -> String {
