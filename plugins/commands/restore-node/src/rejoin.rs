@@ -14,13 +14,16 @@ use quorate_service::Service;
 const GOSSIP_POLLS: u64 = 60;
 /// The polls in which a node that gossips already may miss some members: three minutes or more.
 const INCOMPLETE_POLLS: u64 = 19;
+/// The one of those polls at which the members are asked whether they are still up.
+const ASKING_POLL: u64 = 3;
+
+fn is_normal(facts: &NodeFacts) -> bool {
+    facts.live.as_ref().is_some_and(|live| live.mode.as_deref() == Some("NORMAL"))
+}
 
 /// Returns the members. Those that the job knows as down are asked, because a retry may come after
 /// their return.
 pub(crate) fn members(node: &Node<impl RestoreHost>) -> Result<Vec<NodeFacts>, Failure> {
-    let is_normal = |facts: &NodeFacts| {
-        facts.live.as_ref().is_some_and(|live| live.mode.as_deref() == Some("NORMAL"))
-    };
     let update = |member: NodeFacts| {
         if node.context().attempt == 1 || member.is_up() || member.key == node.facts().key {
             return member;
@@ -37,12 +40,12 @@ pub(crate) fn with_repair(
     args: &Args,
     own: &Installation,
 ) -> Result<String, Failure> {
-    let (limits, members) = (StartLimits::new(node, &own.paths), members(node)?);
+    let (limits, mut members) = (StartLimits::new(node, &own.paths), members(node)?);
     // A configuration manager may have removed the line since the start.
     let is_unjoined = || node.wait(Condition::Mode { is: "STARTING".into() }, Some(0)).is_ok();
     if limits.has(StartLimit::NoJoin)? || is_unjoined() {
         restored::start(node, args, own, &Condition::SchemaAgreed {})?;
-        if await_gossip(node, &members)? {
+        if await_gossip(node, &mut members)? {
             repair_all(node, "unjoined", &members)?;
         } else {
             node.warn(
@@ -114,10 +117,10 @@ fn repair_all(
 ///
 /// Returns `false` if it sees only some. Members need not gossip to a node outside the ring, so it
 /// may never learn of an address that is newer than the backup.
-fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<bool, Failure> {
+fn await_gossip(node: &Node<impl RestoreHost>, members: &mut [NodeFacts]) -> Result<bool, Failure> {
     node.progress("waiting until it sees the other nodes");
     let key = &node.facts().key;
-    let expected = members.iter().filter(|member| member.is_up() || member.key == *key).count();
+    let mut expected = members.iter().filter(|member| member.is_up() || member.key == *key).count();
     let mut incomplete_polls = 0;
     for poll in 1..=GOSSIP_POLLS {
         let up = if let Some(ring) = BeanReader::own(node).stable_ring() {
@@ -129,6 +132,9 @@ fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<
             }
         };
         incomplete_polls += u64::from(up > 0);
+        if up > 0 && incomplete_polls == ASKING_POLL {
+            expected -= mark_lost_members(node, members, expected.saturating_sub(up));
+        }
         if up >= expected || incomplete_polls > INCOMPLETE_POLLS {
             return Ok(up >= expected);
         }
@@ -137,4 +143,22 @@ fn await_gossip(node: &Node<impl RestoreHost>, members: &[NodeFacts]) -> Result<
         node.wait(Condition::SchemaAgreed {}, None)?;
     }
     Err(Failure::new("timed-out", "`nodetool status` on this node shows no node as up"))
+}
+
+/// Marks at most `missing` members as down, and returns their number. Each has died since the job
+/// read the ring, or is outside the ring itself, where it still calls itself up.
+fn mark_lost_members(
+    node: &Node<impl RestoreHost>,
+    members: &mut [NodeFacts],
+    missing: usize,
+) -> usize {
+    let others = members.iter_mut().filter(|it| it.is_up() && it.key != node.facts().key);
+    let is_lost =
+        |member: &NodeFacts| !node.host().refresh(&member.key).is_ok_and(|it| is_normal(&it));
+    let lost = Vec::from_iter(others.filter(|member| is_lost(member)).take(missing));
+    let count = lost.len();
+    for member in lost {
+        member.state.0 = "DN".into();
+    }
+    count
 }
