@@ -62,6 +62,8 @@ const ERROR_MARKS: [(DownCause, &[&str]); 6] = [
 /// Returns the cause with its evidence, which may be empty; `None` if the node is up or starting.
 pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
     let traces = &node.traces;
+    // A restored or wiped node may have nothing in a directory until its job has repaired it.
+    let is_refilled = node.answer == NodeAnswer::NoClients && node.block(false).is_some();
     let found = match &node.answer {
         NodeAnswer::Starting => return None,
         _ if node.is_up() => return None,
@@ -73,7 +75,9 @@ pub(crate) fn diagnose(node: &NodeReading) -> Option<(DownCause, String)> {
         }
         NodeAnswer::Stopped => cause_of_end(node),
         // A failure policy leaves the JVM running after the loss of a disk.
-        _ if !node.lost_directories.is_empty() && !node.is_seen_up() => lost_data(node),
+        _ if !node.lost_directories.is_empty() && !node.is_seen_up() && !is_refilled => {
+            lost_data(node)
+        }
         NodeAnswer::Silent(why) => logged_error(node).or_else(|| {
             let cause = if node.is_seen_up() { DownCause::NoAccess } else { DownCause::Unknown };
             Some((cause, why.clone()))
@@ -336,15 +340,17 @@ pub(crate) fn condition_notes(node: &NodeReading) -> Vec<String> {
         );
     let restores = condition.unfinished_restores.iter();
     let join = "the job that added it has not checked its join; see `quorate jobs`";
-    (lost.map(|(_, paths)| format!("it has no data files in {paths}, or only new ones")))
-        .into_iter()
-        .chain(objections.map(|objection| objection_text(&objection, 0)))
-        .chain(condition.locked_by.iter().map(|holder| format!("{holder} works on it")))
-        .chain(
-            restores.map(|job| format!("job {job} has begun a restore here, and not finished it")),
-        )
-        .chain((condition.has_unchecked_join == Some(true)).then(|| join.into()))
-        .collect()
+    let mut notes: Vec<_> = (lost
+        .map(|(_, paths)| format!("it has no data files in {paths}, or only new ones")))
+    .into_iter()
+    .chain(objections.map(|objection| objection_text(&objection, 0)))
+    .chain(condition.locked_by.iter().map(|holder| format!("{holder} works on it")))
+    .chain(restores.map(|job| format!("job {job} has begun a restore here, and not finished it")))
+    .chain((condition.has_unchecked_join == Some(true)).then(|| join.into()))
+    .collect();
+    // One job may have several blocks in a file.
+    notes.dedup();
+    notes
 }
 
 /// Returns the notes on a stopped node's diagnosis.

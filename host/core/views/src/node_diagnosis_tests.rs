@@ -38,7 +38,9 @@ fn node_without_data_is_not_started() {
     }
     let halted = NodeReading { answer: NodeAnswer::NoClients, ..node.clone() };
     assert_eq!(cause(halted), "no-data");
-    assert_eq!(cause(blocked(node, true)), "start-block");
+    assert_eq!(cause(blocked(node.clone(), true)), "start-block");
+    node.answer = NodeAnswer::NoClients;
+    assert_eq!(cause(blocked(node, false)), "closed-by-job");
 }
 
 fn blocked(mut node: NodeReading, prevents_start: bool) -> NodeReading {
