@@ -363,5 +363,10 @@ pub fn waiting_lines(view: &JobView, holds: &[(NodeId, HoldReason)], now: u64) -
             break;
         }
     }
+    // Between two stages, no node waits.
+    if let Some(pause) = view.job.paused().filter(|_| lines.is_empty()) {
+        let reason = HoldReason::Paused(pause.by.clone());
+        lines.push(format!("{} {}", clock_time(now), wait_text(view, &reason)));
+    }
     lines
 }

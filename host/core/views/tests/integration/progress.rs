@@ -196,3 +196,16 @@ fn cleanup_stage_does_not_hide_the_error() {
     }
     assert_eq!(error_summary(&view), ["error on 10.0.0.0:", "  no space"]);
 }
+
+#[test]
+fn pause_between_two_stages_is_named() {
+    let stages = json!([{"name": "check", "impact": "none"}, {"name": "work"}]);
+    let mut view = job(3, with_stages(Policy::default(), stages));
+    step(&mut view, 0, Transition::StageStarted { nodes: [].into() });
+    step(&mut view, 0, Transition::StageEnded);
+    let issued =
+        IssuedInstruction { id: 1, at: 1, by: "ann".into(), instruction: Instruction::Pause };
+    step(&mut view, 1, Transition::Instructed { issued, refused: None });
+    let lines = quorate_views::waiting_lines(&view, &[], 2);
+    assert_eq!(lines, ["00:00:00Z waiting: paused by ann, until `quorate resume`"]);
+}
