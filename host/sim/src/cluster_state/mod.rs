@@ -354,7 +354,17 @@ impl ClusterState {
         if let Some(duration) = duration {
             self.set_deadline(at + duration, node, Deadline::PhaseEnd);
         }
+        if phase == ProcessPhase::Down {
+            self.end_repairs(at, node);
+        }
         self.record_event(at, node, event);
+    }
+
+    /// Ends the repairs that a node coordinates. They live in its process.
+    pub(crate) fn end_repairs(&mut self, at: Duration, node: usize) {
+        for repair in self.repairs.iter_mut().filter(|repair| repair.coordinator == node) {
+            repair.ended.get_or_insert(at);
+        }
     }
 
     /// Takes the node out of service. Its peers notice after `lag`, or earlier if they were about

@@ -84,11 +84,7 @@ async fn bulk_load(world: &World, node: usize, directory: &str) -> Answer {
 /// Only a coordinator has sessions to end.
 async fn terminate_repairs(world: &World, node: usize) -> Answer {
     begin(world, node, "terminate-repairs").await?;
-    world.with_cluster(|cluster, now| {
-        for repair in cluster.repairs.iter_mut().filter(|repair| repair.coordinator == node) {
-            repair.ended.get_or_insert(now);
-        }
-    });
+    world.with_cluster(|cluster, now| cluster.end_repairs(now, node));
     world.holds.wake();
     Ok(Java::Null)
 }
@@ -124,5 +120,14 @@ mod tests {
         let (reply, ()) = tokio::join!(nodetool::run(&sim.world, 0, &argv), terminate);
         assert!(String::from_utf8_lossy(&reply.err).contains("Terminate session is called"));
         assert_eq!((sim.repairs()[0].succeeded, sim.held_calls()), (false, 0));
+
+        let kill = async {
+            sim.world.holds.changes().wait_for(|held| !held.calls.is_empty()).await.unwrap();
+            sim.kill(0);
+            assert!(matches!(count_repairs(&sim.world, 1), Java::Int(0)));
+            sim.world.holds.wake();
+        };
+        let (reply, ()) = tokio::join!(nodetool::run(&sim.world, 0, &argv), kill);
+        assert!(String::from_utf8_lossy(&reply.err).contains("Endpoint died"));
     }
 }

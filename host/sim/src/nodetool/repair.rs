@@ -57,7 +57,10 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
         biased;
         () = terminated(world, number) => {
             world.holds.change(|held| held.calls.retain(|call| !call.is_closed()));
-            return Err(failed("Terminate session is called"));
+            return Err(failed(match processes() == Some(before) {
+                true => "Terminate session is called",
+                false => "Endpoint died",
+            }));
         }
         () = work => {}
     }
@@ -84,7 +87,7 @@ pub(super) async fn run(world: &World, node: usize, rest: &[&str]) -> Result<Too
     )))
 }
 
-/// Waits until `forceTerminateAllRepairSessions` has ended the repair with this number.
+/// Waits until `forceTerminateAllRepairSessions`, or the coordinator's death, has ended a repair.
 async fn terminated(world: &World, number: usize) {
     let mut changes = world.holds.changes();
     while world.read_cluster(|cluster, _| cluster.repairs[number - 1].ended.is_none()) {
