@@ -139,6 +139,9 @@ impl Judge {
     /// Returns the rows of the backup or the snapshot that a restore loads.
     fn source(&self, restore: &Job) -> Expected {
         let name = restore.value_of("--tag").or(restore.value_of("--snapshot")).unwrap_or_default();
+        // Another backup may have ended since the restore chose its own.
+        let chosen = restore.text.split_once("the latest backup is ");
+        let name = chosen.and_then(|(_, rest)| rest.split(',').next()).unwrap_or(name);
         let is_source = |job: &&Job| match &job.id {
             Some(_) if name == "latest" => job.verb() == "backup" && job.is_done,
             Some(id) => name.ends_with(id),

@@ -104,7 +104,8 @@ async fn take_second_action(trial: &mut Trial, second: &str) -> bool {
     trial.script.actions.len() > actions && !(is_single_line && is_unchanged)
 }
 
-/// Takes second actions until one changes what the next would find. Returns their keys.
+/// Takes second actions until one changes what the next would find. Returns their keys, unless the
+/// trial has a finding: a resumed search must try those pairs again.
 async fn try_next(search: &Search, job: &mut HeldJob) -> Vec<String> {
     let (mut trial, mut keys) = (Trial::start(&job.script).await, Vec::new());
     assert!(trial.held.is_some() || trial.judge.finding.is_some(), "not held:\n{}", job.script);
@@ -117,7 +118,9 @@ async fn try_next(search: &Search, job: &mut HeldJob) -> Vec<String> {
         }
     }
     trial.follow_advice(&mut random).await;
-    search.record(trial.finish().await).await;
+    let outcome = trial.finish().await;
+    keys.retain(|_| outcome.finding.is_none());
+    search.record(outcome).await;
     keys
 }
 
@@ -162,7 +165,8 @@ pub fn run(search: &Search, file: &Path) -> usize {
             && let Some(mut job) = take_next()
         {
             let keys = try_next(search, &mut job).await;
-            (&log).write_all((keys.join("\n") + "\n").as_bytes()).unwrap();
+            let lines = String::from_iter(keys.iter().flat_map(|key| [key, "\n"]));
+            (&log).write_all(lines.as_bytes()).unwrap();
             job.turn += stride(&job);
             queue.lock().unwrap().push(job);
         }

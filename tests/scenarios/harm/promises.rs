@@ -66,7 +66,9 @@ impl Job {
         is_alone: bool,
     ) -> Option<String> {
         let unless = |holds: &dyn Fn(usize) -> bool, what: &str| {
-            let node = self.targets(sim).into_iter().find(|node| !holds(*node))?;
+            // A target may have left the ring meanwhile.
+            let mut members = self.targets(sim).into_iter().filter(|it| sim.ring().contains(it));
+            let node = members.find(|node| !holds(*node))?;
             Some(format!("{} {what}", sim.address(node)))
         };
         let serves = |node| sim.serves_clients(node) && sim.is_live(node);
