@@ -97,7 +97,11 @@ impl MarkDuty {
                         return Ok(Outcome::failed(FAILURE_CODE, text));
                     }
                 };
-                Ok(with_suffix(run.await, &maintenance_text(&mark, self.started_at)))
+                let (outcome, suffix) = (run.await, maintenance_text(&mark, self.started_at));
+                if let Err(why) = self.set_again_if_removed(mark).await {
+                    self.journal.write_later(Record::Warning { text: why.to_string() });
+                }
+                Ok(with_suffix(outcome, &suffix))
             }
             MarkStep::Respect => {
                 match self.read().await {
@@ -167,6 +171,14 @@ impl MarkDuty {
             }
         };
         self.write(serial, Some(mark.clone())).await.map(|()| mark)
+    }
+
+    /// While the node is still up, another job can remove its mark without the cluster lock.
+    async fn set_again_if_removed(&self, mark: MaintenanceMark) -> Result<(), MarkError> {
+        match self.read().await? {
+            (serial, None) => self.write(serial, Some(mark)).await,
+            (_, Some(_)) => Ok(()),
+        }
     }
 
     /// Returns `true` if there was a mark.
