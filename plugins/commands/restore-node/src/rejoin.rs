@@ -17,8 +17,12 @@ const INCOMPLETE_POLLS: u64 = 19;
 /// The one of those polls at which the members are asked whether they are still up.
 const ASKING_POLL: u64 = 3;
 
-fn is_normal(facts: &NodeFacts) -> bool {
-    facts.live.as_ref().is_some_and(|live| live.mode.as_deref() == Some("NORMAL"))
+/// Returns a member's present facts, if it answers and is in the ring.
+fn ask_if_up(node: &Node<impl RestoreHost>, member: &NodeFacts) -> Option<NodeFacts> {
+    let is_normal = |facts: &NodeFacts| {
+        facts.live.as_ref().is_some_and(|live| live.mode.as_deref() == Some("NORMAL"))
+    };
+    node.host().refresh(&member.key).ok().filter(is_normal)
 }
 
 /// Returns the members. Those that the job knows as down are asked, because a retry may come after
@@ -28,7 +32,7 @@ pub(crate) fn members(node: &Node<impl RestoreHost>) -> Result<Vec<NodeFacts>, F
         if node.context().attempt == 1 || member.is_up() || member.key == node.facts().key {
             return member;
         }
-        node.host().refresh(&member.key).ok().filter(is_normal).unwrap_or(member)
+        ask_if_up(node, &member).unwrap_or(member)
     };
     Ok(node.host().topology()?.nodes.into_iter().filter(nodes::is_member).map(update).collect())
 }
@@ -45,6 +49,7 @@ pub(crate) fn with_repair(
     let is_unjoined = || node.wait(Condition::Mode { is: "STARTING".into() }, Some(0)).is_ok();
     if limits.has(StartLimit::NoJoin)? || is_unjoined() {
         restored::start(node, args, own, &Condition::SchemaAgreed {})?;
+        let known = members.clone();
         if await_gossip(node, &mut members)? {
             repair_all(node, "unjoined", &members)?;
         } else {
@@ -60,6 +65,12 @@ pub(crate) fn with_repair(
         service.bring_up(node)?;
         node.progress("joining the ring");
         node.wait(Condition::Healthy {}, None)?;
+        // The first repair may have taken hours, in which a lost member can return.
+        for (member, known) in members.iter_mut().zip(known) {
+            if member.state != known.state && ask_if_up(node, member).is_some() {
+                *member = known;
+            }
+        }
     } else {
         restored::start(node, args, own, &Condition::Healthy {})?;
     }
@@ -153,9 +164,7 @@ fn mark_lost_members(
     missing: usize,
 ) -> usize {
     let others = members.iter_mut().filter(|it| it.is_up() && it.key != node.facts().key);
-    let is_lost =
-        |member: &NodeFacts| !node.host().refresh(&member.key).is_ok_and(|it| is_normal(&it));
-    let lost = Vec::from_iter(others.filter(|member| is_lost(member)).take(missing));
+    let lost = Vec::from_iter(others.filter(|it| ask_if_up(node, it).is_none()).take(missing));
     let count = lost.len();
     for member in lost {
         member.state.0 = "DN".into();
