@@ -79,6 +79,9 @@ impl Job {
             sim.history()[self.began..].iter().any(|it| (it.1, it.2) == (node, SimEvent::Launched))
         };
         let down = || unless(&is_back, "does not serve");
+        // A node that has the change already is left as it is.
+        let is_untouched = |node| sim.history()[self.began..].iter().all(|it| it.1 != node);
+        let left_down = || unless(&|node| is_back(node) || is_untouched(node), "does not serve");
         let new_host = self.value_of("--new-host").and_then(|host| sim.index_of(host));
         match self.verb() {
             "restart" | "reboot" => down().or(unless(&was_launched, "was not restarted")),
@@ -87,11 +90,11 @@ impl Job {
             "configure" => {
                 let (key, value) = self.value_of("--set")?.split_once('=')?;
                 let has_it = |node| sim.disk(node).setting(key).as_deref() == Some(value);
-                down().or(unless(&has_it, "runs without the setting"))
+                left_down().or(unless(&has_it, "runs without the setting"))
             }
             "upgrade" => {
                 let version = self.value_of("--to")?.parse().ok()?;
-                down().or(unless(&|node| sim.version(node) == version, "runs the old version"))
+                left_down().or(unless(&|node| sim.version(node) == version, "runs the old version"))
             }
             "snapshot" => {
                 let tag = self.value_of("--tag")?;
