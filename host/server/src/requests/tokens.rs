@@ -133,7 +133,9 @@ pub(crate) fn accepts_login(state: &State, fleet: &Fleet, login: &PersonLogin) -
 pub(crate) fn check_login(state: &State, caller: Token) -> Result<Token, Problem> {
     let fleet = state.fleet();
     let login = fleet.people.login(LoginKind::CommandLine, &caller.digest, caller.created_at);
-    if login.is_none_or(|login| accepts_login(state, &fleet, login)) {
+    // A login that has just ended must not pass for a token.
+    let is_token = || stored_token(&fleet, &caller).is_some();
+    if login.map_or_else(is_token, |login| accepts_login(state, &fleet, login)) {
         return Ok(caller);
     }
     let text = "this server has no single sign-on, or other settings for your provider or groups";
