@@ -204,20 +204,19 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
     let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
     // Both jobs need a ring.
     let job_or_service = |job: &str, verb: &str| match node.member {
-        Some(_) => on_node(job),
-        None => format!("sudo service cassandra {verb}  # on {}; seeds first", node.name),
+        Some(_) => (on_node(job), false),
+        None => (format!("sudo service cassandra {verb}  # on {}; seeds first", node.name), true),
     };
-    let start = match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
-        true => job_or_service("node start", "start"),
-        // No other job starts a node in maintenance.
-        false if node.condition.mark.is_some() => on_node("node start"),
-        false => job_or_service("restart --node", "restart"),
-    };
+    let (start, is_by_hand) =
+        match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
+            true => job_or_service("node start", "start"),
+            // No other job starts a node in maintenance.
+            false if node.condition.mark.is_some() => (on_node("node start"), false),
+            false => job_or_service("restart --node", "restart"),
+        };
     let mut steps = steps_for_cause(node, flags, start.clone());
-    // Without a ring, nothing checks the downtime before the start.
-    if node.member.is_none()
-        && let Some(index) = steps.iter().position(|(_, line)| *line == start)
-    {
+    // Only a job checks the downtime before its start.
+    if is_by_hand && let Some(index) = steps.iter().position(|(_, line)| *line == start) {
         let sentence = "Do not start it if it was down for longer than gc_grace_seconds while \
                         other nodes ran. If another node is up, name it as the seed host";
         steps.insert(index, (sentence, on_node("node show") + " --seed-host LIVE_NODE"));
