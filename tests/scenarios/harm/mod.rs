@@ -16,8 +16,9 @@ mod soak;
 mod trial;
 
 use script::Script;
-use search::{Search, in_lanes, replay};
+use search::{Search, in_lanes};
 use std::{env, fs, path::PathBuf, sync::Mutex};
+use trial::Trial;
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/harm/scripts");
 
@@ -43,7 +44,7 @@ fn scripts_of_earlier_findings_do_no_harm() {
     in_lanes(async || {
         while let Some(file) = { files.lock().unwrap().pop() } {
             let script = Script::parse(&fs::read_to_string(&file).unwrap());
-            let outcome = replay(&script).await;
+            let outcome = Trial::start_patiently(&script).await.finish().await;
             let report = format!("{}:\n{}\n{}", file.display(), outcome.script, outcome.transcript);
             assert!(outcome.finding.is_none(), "{report}{:?}", outcome.finding);
             match chosen {

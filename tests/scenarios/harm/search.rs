@@ -1,6 +1,5 @@
 //! Runs trials side by side, and shrinks those with a finding to short scripts.
 use super::judge::Harm;
-use super::script::Script;
 use super::trial::{Outcome, Trial};
 use quorate_fixtures::env_number;
 use std::{
@@ -35,10 +34,6 @@ pub fn in_lanes(lane: impl AsyncFn() + Sync) {
             scope.spawn(|| runtime().block_on(lane()));
         }
     });
-}
-
-pub async fn replay(script: &Script) -> Outcome {
-    Trial::start(script).await.finish().await
 }
 
 impl Search {
@@ -99,7 +94,7 @@ async fn shrink(mut best: Outcome, harm: Harm) -> Outcome {
         let mut shorter = best.script.clone();
         if index < shorter.actions.len() {
             shorter.actions.remove(index);
-            let outcome = replay(&shorter).await;
+            let outcome = Trial::start(&shorter).await.finish().await;
             if outcome.finding.as_ref().is_some_and(|finding| finding.harm == harm) {
                 best = outcome;
             }

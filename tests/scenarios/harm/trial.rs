@@ -52,6 +52,8 @@ pub struct Trial {
     pub off: BTreeSet<usize>,
     /// The first text of each node's [`MANAGED_FILES`].
     pub first_files: Vec<[String; 2]>,
+    /// A job counts as waiting only if it names a true cause, or after [`PATIENCE`].
+    is_patient: bool,
     /// The last time at which something happened that a waiting job may react to.
     moved_at: Instant,
 }
@@ -59,6 +61,15 @@ pub struct Trial {
 impl Trial {
     /// Starts the script's cluster, and carries out its actions.
     pub async fn start(script: &Script) -> Self {
+        Self::start_with(script, false).await
+    }
+
+    /// Like [`Self::start`], but no action overtakes a job that is only slow.
+    pub async fn start_patiently(script: &Script) -> Self {
+        Self::start_with(script, true).await
+    }
+
+    async fn start_with(script: &Script, is_patient: bool) -> Self {
         let cluster = Cluster::start(script).await;
         let files = |node| MANAGED_FILES.map(|name| cluster.env.conf_text(node, name));
         let mut trial = Self {
@@ -66,6 +77,7 @@ impl Trial {
             script: Script { actions: Vec::new(), ..*script },
             invocations: Vec::new(),
             held: None,
+            is_patient,
             moved_at: Instant::now(),
             off: BTreeSet::new(),
             first_files: (0..script.nodes).map(files).collect(),
@@ -256,6 +268,20 @@ impl Trial {
         }
     }
 
+    /// Returns the silence after which the invocation with this index counts as waiting.
+    fn silence_of_a_wait(&self, index: usize) -> Duration {
+        let invocation = &self.invocations[index];
+        let is_held = |held: &HeldStep| held.index == index && self.sim().is_holding(held.node);
+        match self.held.as_ref().is_some_and(is_held) {
+            true => SILENCES[0],
+            false if self.is_patient && !self.judge.names_its_cause(self.sim(), invocation) => {
+                PATIENCE
+            }
+            false if invocation.says_that_it_waits() => SILENCES[1],
+            false => SILENCES[2],
+        }
+    }
+
     /// Waits until each process has ended or waits, and no node changes by itself.
     async fn settle(&mut self) {
         self.settle_for(Duration::ZERO).await;
@@ -271,14 +297,10 @@ impl Trial {
                 self.moved_at = Instant::now();
             }
             let moved_at = self.moved_at;
-            let held = self.held.as_ref().filter(|held| self.sim().is_holding(held.node));
             let is_at_rest = |(index, it): (usize, &Invocation)| {
-                let kind = match held.is_some_and(|held| held.index == index) {
-                    true => 0,
-                    false => 2 - usize::from(it.says_that_it_waits()),
-                };
                 let silence = it.silence().min(moved_at.elapsed());
-                it.code.is_some() || it.has_begun() && silence >= SILENCES[kind].max(at_least)
+                it.code.is_some()
+                    || it.has_begun() && silence >= self.silence_of_a_wait(index).max(at_least)
             };
             let server_rests = self.cluster.server.is_none() || moved_at.elapsed() >= SILENCES[1];
             if server_rests && self.invocations.iter().enumerate().all(is_at_rest) {
