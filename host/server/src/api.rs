@@ -115,9 +115,10 @@ impl Handler for Api {
                     let token = cross_site::check(request.headers()).and_then(|()| {
                         let secret = request.headers().get(header::AUTHORIZATION);
                         let (secret, now) = (secret.map(|it| it.as_bytes()), self.state.now());
-                        authenticate(&self.state.fleet(), secret, peer.certificate.as_deref(), now)
+                        let fleet = self.state.fleet();
+                        let token = authenticate(&fleet, secret, peer.certificate.as_deref(), now)?;
+                        check_login(&self.state, &fleet, token)
                     });
-                    let token = token.and_then(|token| check_login(&self.state, token));
                     let request = request.map(RequestBody::Incoming);
                     let called =
                         self.call((route, names), (access, handler), token, request, &peer);

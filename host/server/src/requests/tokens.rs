@@ -130,12 +130,10 @@ pub(crate) fn accepts_login(state: &State, fleet: &Fleet, login: &PersonLogin) -
 }
 
 /// Refuses a caller from `quorate login` whose login this server does not accept.
-pub(crate) fn check_login(state: &State, caller: Token) -> Result<Token, Problem> {
-    let fleet = state.fleet();
+/// `fleet` must be that of [`authenticate`], or a login that has ended since passes for a token.
+pub(crate) fn check_login(state: &State, fleet: &Fleet, caller: Token) -> Result<Token, Problem> {
     let login = fleet.people.login(LoginKind::CommandLine, &caller.digest, caller.created_at);
-    // A login that has just ended must not pass for a token.
-    let is_token = || stored_token(&fleet, &caller).is_some();
-    if login.map_or_else(is_token, |login| accepts_login(state, &fleet, login)) {
+    if login.is_none_or(|login| accepts_login(state, fleet, login)) {
         return Ok(caller);
     }
     let text = "this server has no single sign-on, or other settings for your provider or groups";
