@@ -202,21 +202,20 @@ impl DownCause {
 /// Returns the next steps, each a sentence and a command line. `flags` select the cluster.
 pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, String)> {
     let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
-    // Both jobs need a ring.
-    let job_or_service = |job: &str, verb: &str| match node.member {
-        Some(_) => (on_node(job), false),
-        None => (format!("sudo service cassandra {verb}  # on {}; seeds first", node.name), true),
+    let (job, verb) = match node.answer {
+        NodeAnswer::Stopped | NodeAnswer::Unreachable(_) => ("node start", Some("start")),
+        // No other job starts a node in maintenance.
+        _ if node.condition.mark.is_some() => ("node start", None),
+        _ => ("restart --node", Some("restart")),
     };
-    let (start, is_by_hand) =
-        match matches!(node.answer, NodeAnswer::Stopped | NodeAnswer::Unreachable(_)) {
-            true => job_or_service("node start", "start"),
-            // No other job starts a node in maintenance.
-            false if node.condition.mark.is_some() => (on_node("node start"), false),
-            false => job_or_service("restart --node", "restart"),
-        };
-    let mut steps = steps_for_cause(node, flags, start.clone());
+    // Both jobs need a ring.
+    let Some(verb) = verb.filter(|_| node.member.is_none()) else {
+        return steps_for_cause(node, flags, &on_node, on_node(job));
+    };
+    let by_hand = format!("sudo service cassandra {verb}  # on {}; seeds first", node.name);
+    let mut steps = steps_for_cause(node, flags, &on_node, by_hand.clone());
     // Only a job checks the downtime before its start.
-    if is_by_hand && let Some(index) = steps.iter().position(|(_, line)| *line == start) {
+    if let Some(index) = steps.iter().position(|(_, line)| *line == by_hand) {
         let sentence = "Do not start it if it was down for longer than gc_grace_seconds while \
                         other nodes ran. If another node is up, name it as the seed host";
         steps.insert(index, (sentence, on_node("node show") + " --seed-host LIVE_NODE"));
@@ -224,8 +223,12 @@ pub(crate) fn next_steps(node: &NodeReading, flags: &str) -> Vec<(&'static str, 
     steps
 }
 
-fn steps_for_cause(node: &NodeReading, flags: &str, start: String) -> Vec<(&'static str, String)> {
-    let on_node = |verb: &str| format!("quorate {verb} {}{flags}", node.name);
+fn steps_for_cause(
+    node: &NodeReading,
+    flags: &str,
+    on_node: &dyn Fn(&str) -> String,
+    start: String,
+) -> Vec<(&'static str, String)> {
     let read_log = ("Read its warnings and errors", on_node("node log") + " --warnings");
     let find_job = ("If an unfinished job has closed the port, finish it", "quorate jobs".into());
     let replace = on_node("replace --node") + " --dry-run";
@@ -327,26 +330,21 @@ fn steps_for_cause(node: &NodeReading, flags: &str, start: String) -> Vec<(&'sta
 pub(crate) fn condition_notes(node: &NodeReading) -> Vec<String> {
     let (condition, cause) = (&node.condition, diagnose(node).map(|(cause, _)| cause));
     let names_block = matches!(cause, Some(DownCause::StartBlock | DownCause::ClosedByJob));
-    let lost = lost_data(node).filter(|_| cause != Some(DownCause::NoData));
-    let objections =
-        (condition.blocks.iter().filter(|_| !names_block).cloned()).map(Objection::Blocked).chain(
-            condition
-                .obstacles
-                .iter()
-                .filter(|it| it.is_certain)
-                .cloned()
-                .map(Objection::CannotStart),
-        );
-    let restores = condition.unfinished_restores.iter();
-    let join = "the job that added it has not checked its join; see `quorate jobs`";
-    let mut notes: Vec<_> = (lost
-        .map(|(_, paths)| format!("it has no data files in {paths}, or only new ones")))
-    .into_iter()
-    .chain(objections.map(|objection| objection_text(&objection, 0)))
-    .chain(condition.locked_by.iter().map(|holder| format!("{holder} works on it")))
-    .chain(restores.map(|job| format!("job {job} has begun a restore here, and not finished it")))
-    .chain((condition.has_unchecked_join == Some(true)).then(|| join.into()))
-    .collect();
+    let mut notes = Vec::new();
+    if let Some((_, paths)) = lost_data(node).filter(|_| cause != Some(DownCause::NoData)) {
+        notes.push(format!("it has no data files in {paths}, or only new ones"));
+    }
+    let blocks = condition.blocks.iter().filter(|_| !names_block).cloned().map(Objection::Blocked);
+    let obstacles = condition.obstacles.iter().filter(|it| it.is_certain).cloned();
+    let objections = blocks.chain(obstacles.map(Objection::CannotStart));
+    notes.extend(objections.map(|objection| objection_text(&objection, 0)));
+    notes.extend(condition.locked_by.iter().map(|holder| format!("{holder} works on it")));
+    for job in &condition.unfinished_restores {
+        notes.push(format!("job {job} has begun a restore here, and not finished it"));
+    }
+    if condition.has_unchecked_join == Some(true) {
+        notes.push("the job that added it has not checked its join; see `quorate jobs`".into());
+    }
     // One job may have several blocks in a file.
     notes.dedup();
     notes
