@@ -22,7 +22,7 @@ pub(crate) fn check_restores<H: Host + Script + Files + Backups>(
         return Ok(());
     }
     let found = data_directories(node, args).and_then(|all| find_open_restore(node, &all));
-    match found.map(|why| why.map(|why| format!("cannot purge, because {why}"))) {
+    match found.map(|why| why.map(|why| format!("cannot purge now: {why}"))) {
         Ok(None) => {}
         Ok(Some(text)) if purge.is_dry_run => node.warn(&text),
         Ok(Some(text)) => return Err(Failure::new("refused", text).with_remedy(Remedy::NewJob)),

@@ -14,7 +14,7 @@ use quorate_service::Service;
 const GOSSIP_POLLS: u64 = 60;
 /// The polls in which a node that gossips already may miss some members: three minutes or more.
 const INCOMPLETE_POLLS: u64 = 19;
-/// The one of those polls at which the members are asked whether they are still up.
+/// After this many of those polls, the missing members are asked whether they are still up.
 const ASKING_POLL: u64 = 3;
 
 /// Returns a member's present facts, if it answers and is in the ring.

@@ -74,8 +74,8 @@ impl<H: RestoreHost> NodeRestore<'_, H> {
         output.lines().last().and_then(|line| line.strip_prefix("by ")).map_or(Ok(()), |job| {
             let why = format!(
                 "the roll-back {job} has emptied a table after this job began, so this job cannot \
-                 go on: cancel it. For the tables of {job}, do not follow what this job has \
-                 advised. If you still need this restore, start a new job"
+                 go on: cancel it. Ignore this job's earlier hints about the tables of {job}. \
+                 If you still need this restore, start a new job"
             );
             Err(Failure::new("refused", why).with_remedy(Remedy::NewJob))
         })

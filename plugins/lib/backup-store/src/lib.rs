@@ -79,4 +79,6 @@ quorate_sdk::instantiate![
     Store::<Real>::parts,
     Store::<Real>::report_damage,
     Store::<Real>::schema,
+    check_restores::<Real>,
+    find_open_restore::<Real>,
 ];

@@ -93,7 +93,7 @@ fn unfinished_restore_keeps_its_source_from_a_purge() {
         let summary = site.backup(job, keep_one.clone()).unwrap();
         assert!(summary.starts_with("nothing is purged, because the restore other"), "{summary}");
         let message = site.backups("purge", keep_one.clone()).unwrap_err().message;
-        assert!(message.starts_with("cannot purge, because the restore other"), "{message}");
+        assert!(message.starts_with("cannot purge now: the restore other"), "{message}");
         site.sh(&format!("rm {work}/{file} value-snapshot"));
     }
     assert_eq!(site.complete_tags().len(), 4);
