@@ -4,7 +4,7 @@ use crate::machine::{CommandEffect, MachineState, is_unreachable};
 use quorate_sdk::{
     Args, Argument, ArgumentKind, CommandHelp, CommandRole, Failure, Healthy, HelpGroup, Host,
     Impact, Manifest, Node, NodeFactsExt, Nodetool, OnLost, Outcome, PlanContext, PlanDocument,
-    Script, ServiceControl, ServiceStep, Shell, WaitResult, argument,
+    STAYS_OUT, Script, ServiceControl, ServiceStep, Shell, WaitResult, argument,
 };
 use quorate_service::{Service, split};
 
@@ -115,7 +115,7 @@ pub fn run<H: Host + Nodetool + ServiceControl + Shell + Script>(
     }
     let downtime_ms = node.host().now_ms().saturating_sub(started_ms);
     loop {
-        let (machine, late) = wait_for_mounts(node, &before)?;
+        let (machine, late) = wait_for_mounts(node, &service, &before)?;
         // Somebody else may have rebooted it meanwhile, and a command that fails may do it as well.
         let same_boot = machine.boot_id == before.boot_id;
         let refused = || match &reboot_result {
@@ -148,12 +148,13 @@ pub fn run<H: Host + Nodetool + ServiceControl + Shell + Script>(
 
 /// Waits, within the node's time limit, until everything that was mounted before the reboot is
 /// mounted again. sshd may be back earlier, and a Cassandra without its data exits or becomes
-/// another node.
+/// another node. If it has only some of its data, it gives wrong answers, so it is stopped.
 ///
 /// Returns the machine's state, and whether a mount was seen missing in this boot. A machine that
 /// is still in its previous boot has lost nothing.
 fn wait_for_mounts<H: Host + Script>(
     node: &Node<H>,
+    service: &Service,
     before: &MachineState,
 ) -> Result<(MachineState, bool), Failure> {
     let (mut told, mut late, mut pause) = (String::new(), String::new(), FIRST_POLL_MS);
@@ -164,6 +165,9 @@ fn wait_for_mounts<H: Host + Script>(
                 if missing.is_empty() || now.boot_id == before.boot_id {
                     let was_late = late == now.boot_id;
                     return Ok((now, was_late));
+                }
+                if late != now.boot_id {
+                    stop_broken_process(node, service, &now);
                 }
                 late = now.boot_id;
                 format!("waiting until {missing} is mounted before starting Cassandra")
@@ -197,13 +201,7 @@ fn start<H: Host + Script>(
 ) -> Result<bool, Failure> {
     node.progress("starting");
     if stop_first {
-        // The stop may fail if nothing runs. A problem that affects both shows at the start.
-        let _ = machine.run_in_boot(
-            node,
-            &service.argv("stop"),
-            CommandEffect::StopsBrokenProcess,
-            OnLost::Again,
-        );
+        stop_broken_process(node, service, machine);
     }
     let started = machine.run_in_boot(
         node,
@@ -211,7 +209,24 @@ fn start<H: Host + Script>(
         CommandEffect::LeavesRunning,
         OnLost::Again,
     );
-    started.map_err(|failure| failure.because(STOPPED_MESSAGE))
+    started.map_err(|failure| {
+        // quorate can refuse this start, but not the one at boot.
+        let is_stopped = match failure.code.as_str() {
+            STAYS_OUT => stop_broken_process(node, service, machine),
+            code => code != "refused",
+        };
+        if is_stopped { failure.because(STOPPED_MESSAGE) } else { failure }
+    })
+}
+
+/// Stops a Cassandra that may lack data. Returns `false` if that fails, as it may if nothing runs.
+fn stop_broken_process<H: Host + Script>(
+    node: &Node<H>,
+    service: &Service,
+    machine: &MachineState,
+) -> bool {
+    let effect = CommandEffect::StopsBrokenProcess;
+    machine.run_in_boot(node, &service.argv("stop"), effect, OnLost::Again) == Ok(true)
 }
 
 /// Waits until the node is healthy. If no Cassandra runs after a while, its start at boot has

@@ -184,7 +184,8 @@ fn missing_shutdown_leaves_cassandra_stopped() {
 fn restarts_cassandra_after_late_mounts() {
     let looks = (0..100).flat_map(|look| {
         let pause = ["sleep 5000", "sleep 10000", "sleep 20000", "sleep 40000", "sleep 60000"];
-        [(PROBES, machine("b2", false)), (pause[look.min(4)], ok())]
+        let stop = (look == 0).then(|| (STOPS, ok()));
+        [(PROBES, machine("b2", false))].into_iter().chain(stop).chain([(pause[look.min(4)], ok())])
     });
     // Its service began without them: it may count as started, and run no more.
     let rest = [
@@ -199,6 +200,23 @@ fn restarts_cassandra_after_late_mounts() {
     let waits = "> waiting until /data is mounted before starting Cassandra";
     assert_eq!(told.iter().filter(|line| **line == waits).count(), 1, "{told:?}");
     host.assert_finished();
+}
+
+#[test]
+fn cassandra_that_booted_without_data_is_stopped() {
+    for (code, stop, says_stopped) in [
+        (STAYS_OUT, Some(ok()), true),
+        (STAYS_OUT, Some(exit(1, "Access denied")), false),
+        ("refused", None, false),
+    ] {
+        let refusal = (STARTS, Reply::Error(CallError::new(code, "why")));
+        let boot = [(REBOOTS, ok()), (PROBES, machine("b2", true)), refusal];
+        let host = up(boot.into_iter().chain(stop.map(|reply| (STOPS, reply))));
+        let failure = run(&host.node("UN"), &args([])).unwrap_err();
+        assert_eq!(failure.code, code);
+        assert_eq!(failure.message.starts_with(STOPPED_MESSAGE), says_stopped, "{failure}");
+        host.assert_finished();
+    }
 }
 
 #[test]
@@ -280,6 +298,7 @@ fn down_node_waits_for_fstab_mounts() {
         ("shell sync", ok()),
         (REBOOTS, ok()),
         (PROBES, machine("b2", false)),
+        (STOPS, ok()),
         ("sleep 5000", ok()),
         (PROBES, machine("b2", true)),
         (STOPS, ok()),
@@ -325,6 +344,7 @@ fn second_reboot_repeats_mount_wait_and_start() {
     };
     let start_is_late = vec![
         (PROBES, machine("b2", false)),
+        (STOPS, ok()),
         ("sleep 5000", ok()),
         (PROBES, machine("b2", true)),
         (STOPS, another_boot()),
