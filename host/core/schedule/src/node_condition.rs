@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 /// The longest time for which a node that serves logs nothing. An idle one writes a line an hour.
 const MAX_SILENCE_S: u64 = 3900;
 
+/// A directory that has been in use for longer is not taken for the stand-in of a lost disk.
+const MAX_WRONG_START_S: u64 = 3600;
+
 /// One reading of a node. The default says that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeCondition {
@@ -243,11 +246,25 @@ impl NodeCondition {
         own_stop: Option<&BeforeStop>,
         now: u64,
     ) -> bool {
-        let absence_s = self.absence_s(own_stop, now);
-        let mut runs = self.history.runs.iter().filter(|run| Some(run.age_s) < absence_s);
-        let oldest_age_s = directory.oldest_age_s;
-        oldest_age_s
-            .is_some_and(|age_s| runs.any(|run| (run.end_age_s..=run.age_s).contains(&age_s)))
+        let Some(age_s) = directory.oldest_age_s else { return false };
+        let mut runs =
+            self.history.runs.iter().filter(|it| (it.end_age_s..=it.age_s).contains(&age_s));
+        runs.any(|run| {
+            Some(run.age_s) < self.absence_s(own_stop, now)
+                || own_stop.is_none() && self.was_stopped_soon_after(run)
+        })
+    }
+
+    /// Returns `true` if the node had served with one of its directories before this run, and is
+    /// down since shortly after it began. No mark or job need know of such a start at boot.
+    fn was_stopped_soon_after(&self, run: &ProcessRun) -> bool {
+        let NodeHistory { served_age_s, starts, .. } = &self.history;
+        let follows_service =
+            |it: &CompletedStart| it.age_s == run.age_s && it.downtime_s.is_some();
+        self.has_process != Some(true)
+            && served_age_s.is_some_and(|age_s| run.age_s < age_s + MAX_WRONG_START_S)
+            && (*served_age_s > Some(run.age_s) || starts.iter().any(follows_service))
+            && self.configured_directories().any(|it| it.oldest_age_s > Some(run.age_s))
     }
 
     /// Returns `true` if the node has served since the job's stop or the mark.

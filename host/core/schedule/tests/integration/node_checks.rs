@@ -167,6 +167,27 @@ fn new_sstables_do_not_hide_an_empty_start() {
 }
 
 #[test]
+fn short_run_with_an_empty_directory_is_found_without_a_mark() {
+    let mut node = with_directories([directory("/a", Some(9)), directory("/b", Some(1))]);
+    node.history.served_age_s = Some(DAY - 60);
+    node.history.runs = vec![ProcessRun { age_s: DAY, end_age_s: DAY - 60 }];
+    node.history.starts = vec![CompletedStart { age_s: DAY, downtime_s: Some(300) }];
+    let is_lost = |change: fn(&mut NodeCondition)| {
+        let mut node = node.clone();
+        change(&mut node);
+        node.lost_directories(None, NOW_MS) == ["/b"]
+    };
+    assert!(is_lost(|_| {}));
+    // It was stopped before it served.
+    assert!(is_lost(|it| (it.history.starts, it.history.served_age_s) = (vec![], Some(DAY + 300))));
+    // The directory may be new: it is in use, has been for long, or is as old as the node.
+    assert!(!is_lost(|it| it.has_process = Some(true)));
+    assert!(!is_lost(|it| it.history.served_age_s = Some(DAY - 3600)));
+    assert!(!is_lost(|it| it.history.starts[0].downtime_s = None));
+    assert!(!is_lost(|it| it.directories[0].oldest_age_s = Some(DAY)));
+}
+
+#[test]
 fn not_all_directories_can_be_new() {
     let directories = vec![directory("/a", None), directory("/b", None)];
     let node = NodeCondition { directories, may_be_empty: true, ..NodeCondition::default() };
