@@ -208,6 +208,23 @@ async fn mark_stays_on_a_node_that_came_back_empty() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn continued_reboot_stops_a_node_that_came_back_empty() {
+    let env = cluster().await;
+    env.sim.hold_step(2, "reboot");
+    let mut job = env.spawn_line("reboot --node @2");
+    env.wait_until(|sim| sim.is_holding(2)).await;
+    job.child.kill().await.unwrap();
+    let mount = swap_disk(&env, 2);
+    env.sim.release_step(2);
+    wait_until_back(&env, 2).await;
+    env.expect_cli("continue last", 1, "Cassandra is stopped on this node").await;
+    assert!(!env.sim.serves_clients(2));
+    mount();
+    env.expect_line("node-start --node @2", 0, "started").await;
+    env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_start_asks_a_node_that_the_ring_shows_as_up() {
     let env = cluster().await;
     (0..2).for_each(|peer| env.sim.misreport(peer, 2, Some(true)));

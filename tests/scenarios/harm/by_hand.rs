@@ -18,7 +18,7 @@ impl Trial {
         // No check can precede a start that was ordered already, or that a script will order.
         let will_start = self.held.as_ref().is_some_and(|held| {
             let is_script = ["run", "par"].contains(&verb(&self.invocations[held.index].line));
-            held.node == node && (is_script || held.step == "start")
+            held.node == node && (is_script || ["start", "reboot"].contains(&held.step.as_str()))
         });
         let is_in_a_step =
             self.held.is_some() || self.running().any(|it| it.text.contains("reconnecting"));

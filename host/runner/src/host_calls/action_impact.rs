@@ -4,10 +4,11 @@ use quorate_ports::{ActionKind, ActionRequest};
 const STOPPING_COMMANDS: [&str; 5] =
     ["assassinate", "decommission", "disablegossip", "drain", "stopdaemon"];
 
-/// The lines with which a script declares that Cassandra keeps running, or that it stops one with
-/// the wrong identity or data, which is no replica.
-const DECLARATIONS: [&[u8]; 3] =
-    [b"# C* impact: none", b"# C* impact: load", b"# quorate: emergency stop"];
+/// The line of a script that stops a node with the wrong identity or data, which is no replica.
+const EMERGENCY_STOP: &[u8] = b"# quorate: emergency stop";
+
+/// The lines with which a script declares that it takes no replica away.
+const DECLARATIONS: [&[u8]; 3] = [b"# C* impact: none", b"# C* impact: load", EMERGENCY_STOP];
 
 /// The first journal format whose jobs have plugins that know these lines.
 pub(super) const FIRST_DECLARING_FORMAT: u32 = 6;
@@ -21,11 +22,17 @@ pub(super) fn may_stop_cassandra(work: &ActionRequest) -> bool {
         }
         ActionKind::Shell(argv) if enables_unit(argv) => false,
         ActionKind::Shell(_) => work.block.as_deref().is_none_or(|block| block == "service.stop"),
-        ActionKind::Script { text, .. } => {
-            !text.split(|&byte| byte == b'\n').any(|line| DECLARATIONS.contains(&line))
-        }
+        ActionKind::Script { text, .. } => !has_line_of(text, &DECLARATIONS),
         ActionKind::Files(_) => false,
     }
+}
+
+pub(super) fn is_emergency_stop(work: &ActionRequest) -> bool {
+    matches!(&work.kind, ActionKind::Script { text, .. } if has_line_of(text, &[EMERGENCY_STOP]))
+}
+
+fn has_line_of(text: &[u8], lines: &[&[u8]]) -> bool {
+    text.split(|&byte| byte == b'\n').any(|line| lines.contains(&line))
 }
 
 fn enables_unit(argv: &[String]) -> bool {

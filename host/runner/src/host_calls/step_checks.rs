@@ -3,7 +3,7 @@
 //! The rules are [`NodeCheck`]'s. This file decides when they apply, and what has to be read. An
 //! ordinary restart costs one remote command before its stop, and one before its start.
 use super::{
-    action_impact::may_stop_cassandra,
+    action_impact::{is_emergency_stop, may_stop_cassandra},
     call_error,
     call_log::CallLog,
     driver_link::DriverLink,
@@ -155,7 +155,9 @@ impl StepChecks {
         work: &ActionRequest,
         host: &NodeHost,
     ) -> Result<(), CallError> {
-        let step = service_step(work, &self.run.service);
+        // Missing data is the reason for such a stop, and no reason against it.
+        let step = service_step(work, &self.run.service)
+            .filter(|step| *step != ServiceStep::Stop || !is_emergency_stop(work));
         let seems_up = self.run.was_up
             && !self.access.state.was_found_down()
             && !self.link.was_admitted_down(self.access.node);
