@@ -315,6 +315,25 @@ def own_start_with_empty_disk_keeps_mark(cluster: Cluster, quorate: Quorate) -> 
     oracle.check()
 
 
+def short_start_with_empty_disk_is_not_repeated(cluster: Cluster, quorate: Quorate) -> None:
+    """A node without a mark boots with an empty second disk, flushes to it, and is stopped."""
+    oracle, node = write_to_disks(cluster, "rebooted"), cluster.nodes[-1]
+    node.service("stop")
+    with second_disk_removed(node) as disk:
+        disk.mkdir()
+        cluster.restore()
+        write_to_disks(cluster, "after_reboot")
+        node.service("stop")
+        wait_shown_down(cluster, node)
+        shown = attempt(quorate, f"node show {node}")
+        refusal = attempt(quorate, f"node start {node}")
+        assert not node.pid(), f"{node} was started without its rows: {refusal.tail()}"
+    check_ended(refusal, REFUSED, re.escape(str(disk)))
+    check_ended(shown, 1, "^likely cause +a data directory has no data files")
+    succeed(quorate, f"node start {node}")
+    oracle.check()
+
+
 def copy_to_new_disks(node: Node) -> None:
     """Replaces the data and the commit log with copies, whose files all have the present time."""
     for name in ("data", "data2", "commitlog"):
@@ -369,6 +388,7 @@ LONG = [
         mark_beside_restart_costs_no_write,
         mark_before_continue_costs_no_write,
         own_start_with_empty_disk_keeps_mark,
+        short_start_with_empty_disk_is_not_repeated,
         copied_files_bring_no_row_back,
     )
 ]

@@ -251,19 +251,22 @@ impl NodeCondition {
             self.history.runs.iter().filter(|it| (it.end_age_s..=it.age_s).contains(&age_s));
         runs.any(|run| {
             Some(run.age_s) < self.absence_s(own_stop, now)
-                || own_stop.is_none() && self.was_stopped_soon_after(run)
+                || own_stop.is_none() && self.is_recent_stand_in(run, age_s)
         })
     }
 
-    /// Returns `true` if the node had served with one of its directories before this run, and is
-    /// down since shortly after it began. No mark or job need know of such a start at boot.
-    fn was_stopped_soon_after(&self, run: &ProcessRun) -> bool {
-        let NodeHistory { served_age_s, starts, .. } = &self.history;
+    /// Returns `true` if this run has created a directory of this age beside an older one, and the
+    /// node has hardly served since. No mark or job need know of such a start at boot.
+    fn is_recent_stand_in(&self, run: &ProcessRun, age_s: u64) -> bool {
+        let NodeHistory { served_age_s: Some(served_age_s), starts, .. } = &self.history else {
+            return false;
+        };
         let follows_service =
             |it: &CompletedStart| it.age_s == run.age_s && it.downtime_s.is_some();
-        self.has_process != Some(true)
-            && served_age_s.is_some_and(|age_s| run.age_s < age_s + MAX_WRONG_START_S)
-            && (*served_age_s > Some(run.age_s) || starts.iter().any(follows_service))
+        // A later directory is a copy: not every stop is logged, so the run may seem to go on.
+        let has_served_briefly = starts.iter().any(follows_service)
+            && (*served_age_s..served_age_s + MAX_WRONG_START_S).contains(&age_s);
+        (has_served_briefly || *served_age_s > run.age_s)
             && self.configured_directories().any(|it| it.oldest_age_s > Some(run.age_s))
     }
 

@@ -180,8 +180,10 @@ fn short_run_with_an_empty_directory_is_found_without_a_mark() {
     assert!(is_lost(|_| {}));
     // It was stopped before it served.
     assert!(is_lost(|it| (it.history.starts, it.history.served_age_s) = (vec![], Some(DAY + 300))));
-    // The directory may be new: it is in use, has been for long, or is as old as the node.
-    assert!(!is_lost(|it| it.has_process = Some(true)));
+    // The directory was copied after the stop, has been in use for long, or is as old as the node.
+    assert!(!is_lost(
+        |it| (it.history.runs[0].end_age_s, it.directories[1].oldest_age_s) = (0, Some(9))
+    ));
     assert!(!is_lost(|it| it.history.served_age_s = Some(DAY - 3600)));
     assert!(!is_lost(|it| it.history.starts[0].downtime_s = None));
     assert!(!is_lost(|it| it.directories[0].oldest_age_s = Some(DAY)));
