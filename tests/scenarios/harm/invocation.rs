@@ -8,8 +8,15 @@ use std::{
 use tokio::process::{Child, Command};
 
 /// The words with which a job says that it waits.
-const WAITS: [&str; 6] =
-    ["waiting", "not healthy yet", "blocked before", "paused", "cannot connect", "cancelled"];
+const WAITS: [&str; 7] = [
+    "next try at",
+    "waiting",
+    "not healthy yet",
+    "blocked before",
+    "paused",
+    "cannot connect",
+    "cancelled",
+];
 
 pub struct Invocation {
     pub actor: Actor,

@@ -282,7 +282,8 @@ impl Judge {
         let mut causes = Vec::from_iter(machines.filter(is_out).map(|node| sim.address(node)));
         causes.extend(self.unfinished().filter_map(|job| job.id.clone()));
         causes.retain(|cause| Some(cause.as_str()) != waiting.job());
-        causes.push("quorate resume".into());
+        // A pause, or the delay after a task was refused.
+        causes.extend(["quorate resume", "next try at"].map(String::from));
         // A line begins with the node that waits. That is the cause only while it is not healthy.
         waiting.last_lines().any(|line| {
             let words = line.splitn(if line.contains("healthy") { 2 } else { 3 }, ' ').last();
