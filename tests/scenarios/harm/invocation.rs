@@ -78,8 +78,12 @@ impl Invocation {
 
     /// Returns `true` if the process has brought its job to the end.
     pub fn has_completed_its_job(&self) -> bool {
-        let summary = self.job().map(|id| format!("\njob {id}: "));
-        matches!(self.code, Some(0 | 6)) && summary.is_some_and(|it| self.text.contains(&it))
+        let summary = self.job().and_then(|id| self.text.split_once(&format!("\njob {id}: ")));
+        let Some((_, summary)) = summary else { return false };
+        // `watch`, which shows the job of a schedule, exits with 0 however that ends.
+        let is_open =
+            ["failed", "not begun", "quorate continue"].iter().any(|it| summary.contains(it));
+        matches!(self.code, Some(0 | 6)) && !(self.actor == Actor::Server && is_open)
     }
 
     pub fn is_refused(&self) -> bool {
