@@ -23,7 +23,7 @@ impl<'a> Visit<'a> for CatchAllFinder {
             }
             _ => false,
         };
-        let rest = node.arms.iter().any(|arm| arm.guard.is_none() && takes_the_rest(&arm.pat));
+        let rest = node.arms.iter().any(|arm| takes_the_rest(&arm.pat));
         if let Some(name) = names.found.filter(|_| rest) {
             self.found.push(name);
         }
@@ -42,6 +42,7 @@ impl EnumFinder {
     fn visit_outermost(&mut self, pattern: &Pat) {
         match pattern {
             Pat::Or(or) => or.cases.iter().for_each(|case| self.visit_outermost(case)),
+            Pat::Guard(guarded) => self.visit_outermost(&guarded.pat),
             Pat::Path(path) => self.name(&path.path),
             Pat::Struct(pattern) => self.name(&pattern.path),
             Pat::TupleStruct(pattern) => self.name(&pattern.path),
@@ -84,6 +85,8 @@ fn detects_catch_all_arms() {
         found("fn f() { match x { crate::Gate::A | Gate::B { .. } => 1, other => 2 } }"),
         ["Gate"]
     );
+    assert_eq!(found("fn f() { match x { Gate::A(_) if y => 1, _ => 2 } }"), ["Gate"]);
+    assert!(found("fn f() { match x { _ if y => 1, Gate::A(_) => 2 } }").is_empty());
     assert!(found("fn f() { match x { HoldReason::A => 1, HoldReason::B => 2 } }").is_empty());
     assert!(found("fn f() { match x { Some(HoldReason::A) => 1, _ => 2 } }").is_empty());
     assert!(found("fn f() { match x { Color::A => 1, _ => 2 } }").is_empty());

@@ -2,7 +2,10 @@
 //! those again for another workspace, so this calls rustc.
 use crate::component_cql::guests::clear_build_env;
 use quorate_fixtures::once_per_run;
-use std::{fs, path::Path};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 use tokio::process::Command;
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -16,6 +19,10 @@ fn update_libraries(components: &Path, profile: &str) {
     clear_build_env(cargo.current_dir(ROOT).env_remove("CARGO_INCREMENTAL"));
     let result = cargo.output().unwrap();
     assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
+}
+
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path())
 }
 
 /// Compiles one crate. `sdk` is a stand-in for `quorate_sdk`, which finds the real one as `sdk`.
@@ -34,10 +41,11 @@ pub async fn compile(source: &str, kind: &str, sdk: Option<&Path>, output: &Path
     rustc.args(["-Copt-level=s", "-Cpanic=abort", "-Cstrip=debuginfo", "-o"]).arg(output);
     rustc.arg(format!("--crate-name=plugin_{kind}"));
     for directory in [&libraries, &components.join(profile)] {
-        rustc.arg(format!("-Ldependency={}/deps", directory.display()));
+        let units = entries(&directory.join("build")).flat_map(|package| entries(&package));
+        rustc.args(units.map(|unit| format!("-Ldependency={}/out", unit.display())));
     }
-    for entry in fs::read_dir(&libraries).unwrap().map(Result::unwrap) {
-        let (file, path) = (entry.file_name().into_string().unwrap(), entry.path());
+    for path in entries(&libraries) {
+        let file = path.file_name().unwrap().to_str().unwrap();
         let name = file.strip_prefix("libquorate_").and_then(|rest| rest.strip_suffix(".rlib"));
         rustc.args(name.map(|name| match name {
             "sdk" => format!("--extern=sdk={}", path.display()),

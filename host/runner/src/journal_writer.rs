@@ -1,6 +1,7 @@
 //! Appends the records of the running job to the store, and publishes each to live watchers once it
 //! is on disk.
 use crate::stop_request::{StopRequest, wait_for_detach};
+use data_encoding::HEXLOWER;
 use parking_lot::Mutex;
 use quorate_journal::{Blob, JournalEntry, Record, RecordError, RecordValue};
 use quorate_ports::{Clock, JobId, JournalWriter, OutputStream, StoreError};
@@ -138,7 +139,7 @@ impl RunnerJournal {
         records: &mut Vec<Record>,
     ) -> Result<RecordValue<T>, RecordError> {
         let (wrapped, blob) =
-            RecordValue::new(value, |text| format!("{:x}", Sha256::digest(text)))?;
+            RecordValue::new(value, |text| HEXLOWER.encode(&Sha256::digest(text)))?;
         let blobs = self.blobs.lock();
         records.extend(blob.filter(|blob| !blobs.contains(&blob.digest)).map(Record::Blob));
         Ok(wrapped)

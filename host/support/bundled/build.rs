@@ -18,7 +18,7 @@ const TARGET: &str = "wasm32-wasip2";
 
 /// The components' target directory, from `OUT_DIR`. Lints, docs and tests each have an `OUT_DIR`
 /// of their own; beside these, the components are built once for all.
-const COMPONENTS: &str = "../../quorate-components";
+const COMPONENTS: &str = "../../../quorate-components";
 
 /// The command that is the compression dictionary of the other components. They have most of their
 /// code in common, and this one uses the most libraries.

@@ -1,2 +1,2 @@
 /** The version of this SDK. `quorate plugin update-sdk` installs a newer one. */
-export const VERSION = '0.2.1';
+export const VERSION = '0.2.2';

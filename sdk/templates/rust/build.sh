@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the component plugin.wasm. Needs Rust 1.95 or newer and its target wasm32-wasip2
+# Makes the component plugin.wasm. Needs Rust 1.100 or newer and its target wasm32-wasip2
 # (`rustup target add wasm32-wasip2`).
 set -eu
 cd "$(dirname "$0")"

@@ -127,7 +127,7 @@ impl Cell {
 
     pub(crate) fn map(&self) -> Option<Vec<(String, String)>> {
         let texts = collection_texts(self.bytes_if(ColumnType::TextMap)?, 2)?;
-        Some(texts.chunks_exact(2).map(|pair| (pair[0].into(), pair[1].into())).collect())
+        Some(texts.as_chunks().0.iter().map(|&[key, value]| (key.into(), value.into())).collect())
     }
 }
 

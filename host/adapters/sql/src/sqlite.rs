@@ -6,14 +6,14 @@ use crate::{
 };
 use rusqlite::{
     ErrorCode, ffi, params_from_iter,
-    types::{ToSql, ToSqlOutput, ValueRef},
+    types::{Assign, ToSql, ValueRef},
 };
 use std::path::Path;
 
 /// Converts an error of the SQLite database at `path`.
 pub fn sqlite_error(path: &Path, error: &rusqlite::Error) -> SqlError {
     let kind = match error {
-        rusqlite::Error::SqliteFailure(error, _) => match (error.code, error.extended_code) {
+        rusqlite::Error::SqliteFailure(error, _) => match (error.code, error.extended_code.get()) {
             (ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked | ErrorCode::DiskFull, _)
             // No room for the shared memory; nor, where a quota is used up, for what is written,
             // which some file systems notice when it is flushed. Nothing is committed then.
@@ -31,16 +31,16 @@ pub fn sqlite_error(path: &Path, error: &rusqlite::Error) -> SqlError {
 }
 
 impl ToSql for Value {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(ToSqlOutput::Borrowed(match self {
-            Self::Null => ValueRef::Null,
-            Self::Integer(number) => ValueRef::Integer(*number),
-            Self::Text(text) => ValueRef::Text(text.as_bytes()),
-            Self::Bytes(bytes) => ValueRef::Blob(bytes),
+    fn to_sql(&self, target: Assign<'_>) -> rusqlite::Result<()> {
+        match self {
+            Self::Null => target.assign_null(),
+            Self::Integer(number) => number.to_sql(target),
+            Self::Text(text) => text.to_sql(target),
+            Self::Bytes(bytes) => bytes.to_sql(target),
             Self::Integers(_) | Self::Texts(_) => {
-                return Err(rusqlite::Error::ToSqlConversionFailure("SQLite has no arrays".into()));
+                Err(rusqlite::Error::ToSqlConversionFailure("SQLite has no arrays".into()))
             }
-        }))
+        }
     }
 }
 

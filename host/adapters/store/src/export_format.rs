@@ -8,6 +8,7 @@
 //! {"data":"BASE64"}                           a piece of what was named last
 //! {"end":"DIGEST"}                            SHA-256 of all lines before
 //! ```
+use crate::digest::Sha256Writer;
 use crate::{
     home::storage_error,
     lock::LOCK_FILE,
@@ -17,7 +18,6 @@ use data_encoding::BASE64;
 use quorate_journal::{JobDefinition, JobView, JournalEntry, Record, decode};
 use quorate_ports::{JobId, NodeKey, StoreError};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeSet,
     io::{self, BufRead, Read, Write},
@@ -76,19 +76,19 @@ pub(crate) enum ExportLine {
 /// Writes an export file, and computes its checksum.
 pub(crate) struct ExportWriter<'a> {
     to: &'a mut dyn Write,
-    hash: Sha256,
+    hash: Sha256Writer,
 }
 
 impl<'a> ExportWriter<'a> {
     pub(crate) fn begin(to: &'a mut dyn Write, job: &JobId) -> io::Result<Self> {
-        let mut writer = Self { to, hash: Sha256::new() };
+        let mut writer = Self { to, hash: Sha256Writer::default() };
         writer.line(&ExportLine::Job(ExportHeader { format: FORMAT, id: job.clone() }))?;
         Ok(writer)
     }
 
     fn text(&mut self, parts: [&str; 3]) -> io::Result<()> {
         for part in parts.into_iter().chain(["\n"]) {
-            self.hash.update(part);
+            self.hash.update(part.as_bytes());
             self.to.write_all(part.as_bytes())?;
         }
         Ok(())
@@ -117,7 +117,7 @@ impl<'a> ExportWriter<'a> {
     }
 
     pub(crate) fn end(mut self) -> io::Result<()> {
-        let digest = format!("{:x}", self.hash.finalize_reset());
+        let digest = std::mem::take(&mut self.hash).finish();
         self.line(&ExportLine::End(digest))?;
         self.to.flush()
     }
@@ -163,7 +163,7 @@ pub(crate) fn decode_data(data: &str, name: &Path) -> Result<Vec<u8>, StoreError
 /// The item to which the following data lines belong.
 enum DataOwner {
     Nothing,
-    Component { digest: String, hash: Sha256, length: u64 },
+    Component { digest: String, hash: Box<Sha256Writer>, length: u64 },
     Output,
 }
 
@@ -215,14 +215,15 @@ pub(crate) fn copy_and_validate(
         seen_outputs: BTreeSet::new(),
         seen_components: BTreeSet::new(),
     };
-    let mut hash = Sha256::new_with_prefix(&text);
+    let mut hash = Sha256Writer::default();
+    hash.update(&text);
     to.write_all(&text).map_err(|e| invalid(&e))?;
     loop {
         let Some((part, text)) = read_item(from, name)? else {
             return Err(invalid(&"the file is truncated: its checksum is missing"));
         };
         if let ExportItem::Other(ExportLine::End(digest)) = &part {
-            if *digest != format!("{:x}", hash.finalize()) {
+            if *digest != hash.finish() {
                 return Err(invalid(&"checksum mismatch: the file was changed or damaged"));
             }
             if read_item(from, name)?.is_some() {
@@ -277,7 +278,7 @@ impl ExportValidator<'_> {
                         self.invalid(&"the file contains a plugin that the job does not use")
                     );
                 }
-                self.data_owner = DataOwner::Component { digest, hash: Sha256::new(), length: 0 };
+                self.data_owner = DataOwner::Component { digest, hash: Box::default(), length: 0 };
                 Ok(())
             }
             ExportItem::Other(ExportLine::Output(output)) => {
@@ -327,7 +328,7 @@ impl ExportValidator<'_> {
         else {
             return Ok(());
         };
-        match format!("{:x}", hash.finalize()) == digest {
+        match hash.finish() == digest {
             true => Ok(()),
             false => Err(self.invalid(&format!("plugin {digest} does not match its digest"))),
         }

@@ -1,9 +1,9 @@
 use super::*;
+use crate::digest::sha256_hex;
 use quorate_fixtures::{ClusterFixture, created_record};
 use quorate_journal::Nonce;
 use quorate_ports::{NodeKey, Store};
 use quorate_schedule::{NodePhase, Policy, Transition};
-use sha2::{Digest, Sha256};
 
 /// A machine: its home directory and its journals.
 struct TestMachine {
@@ -75,7 +75,7 @@ async fn job_with_outputs() -> (TestMachine, JobId) {
     let cluster = ClusterFixture::new("dc1 r1 2").keyspace("shop", "dc1=1");
     let mut created = created_record(cluster.topology(), Policy::default());
     let component = vec![7; 200_000];
-    created.command.digest = format!("{:x}", Sha256::digest(&component));
+    created.command.digest = sha256_hex(&component);
     let (job, node) = (created.job.clone(), created.hosts[1].key.clone());
     PinnedComponents::new(&machine.home).store(&created.command.digest, &component).unwrap();
     let first = JournalEntry { at: 1, record: Record::Created(Box::new(created)) };
@@ -193,7 +193,7 @@ async fn truncated_or_tampered_file_imports_nothing() {
         assert!(text.contains(from), "{from}");
         let body = text.replace(from, to);
         let body = &body[..body.find("{\"end\"").unwrap()];
-        format!("{body}{{\"end\":\"{:x}\"}}\n", Sha256::digest(body))
+        format!("{body}{{\"end\":\"{}\"}}\n", sha256_hex(body.as_bytes()))
     };
     to.import(signed("\"at\":2", "\"at\":3").as_bytes()).unwrap();
     to.store.remove(&job).await.unwrap();
@@ -217,7 +217,7 @@ async fn truncated_or_tampered_file_imports_nothing() {
     let (component, output, end) =
         (begins("{\"component\""), begins("{\"output\""), begins("{\"end\""));
     let body = [&text[..component], &text[output..end], &text[component..output]].concat();
-    let moved = format!("{body}{{\"end\":\"{:x}\"}}\n", Sha256::digest(&body));
+    let moved = format!("{body}{{\"end\":\"{}\"}}\n", sha256_hex(body.as_bytes()));
     refuses(moved.as_bytes(), "after the outputs");
     assert!(!to.store.contains(&job).await.unwrap());
     let left = to.files();

@@ -1,8 +1,8 @@
 //! Stores the components that jobs were created with, as `components/DIGEST.wasm`. A job continues
 //! with exactly those bytes, whatever newer versions this machine has by then.
+use crate::digest::sha256_hex;
 use crate::home::{Home, open_private, storage_error};
 use quorate_ports::StoreError;
-use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -69,7 +69,7 @@ impl PinnedComponents {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             bytes => bytes.map_err(|error| storage_error(&path, &error))?,
         };
-        let actual = format!("{:x}", Sha256::digest(&bytes));
+        let actual = sha256_hex(&bytes);
         match actual == digest {
             true => Ok(Some(bytes)),
             false => {

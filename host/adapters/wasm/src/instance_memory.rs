@@ -27,7 +27,9 @@ pub(crate) fn instance_bytes(component: &[u8]) -> u64 {
                 .map_while(Result::ok)
                 .map(|part| function_count(&part) * BYTES_PER_ITEM)
                 .sum(),
-            Payload::DataSection(section) => section.range().len() as u64 / DATA_DIVISOR,
+            Payload::DataSection(section) => {
+                (section.range().end - section.range().start) / DATA_DIVISOR
+            }
             _ => 0,
         };
         heaviest = heaviest.max(module);

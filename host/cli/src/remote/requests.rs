@@ -1,6 +1,7 @@
 //! Turns parsed flags into a request for a server, and uploads the files that they name.
 use super::api_client::{ApiClient, with_query};
 use crate::command_line::CommandCall;
+use data_encoding::HEXLOWER;
 use quorate_contract::{Argument, ArgumentKind};
 use quorate_engine::EngineError;
 use quorate_fleet::{ArgumentInput, BlobReference, TaskRequest, takes_file};
@@ -129,7 +130,7 @@ fn open_and_hash(path: &str, is_text: bool) -> io::Result<(File, String)> {
         hash.update(&block[..length]);
     }
     file.rewind()?;
-    Ok((file, format!("{:x}", hash.finalize())))
+    Ok((file, HEXLOWER.encode(&hash.finalize())))
 }
 
 /// Uploads the file that a value names. Returns the value for the request.

@@ -113,11 +113,11 @@ impl<'de> Deserialize<'de> for Token {
 fn parse_hex(text: &str) -> Option<Box<[u8]>> {
     let digits: Vec<u8> =
         text.chars().map(|c| c.to_digit(16).map(|d| d as u8)).collect::<Option<_>>()?;
-    let pairs = digits.chunks_exact(2);
-    if !pairs.remainder().is_empty() || digits.is_empty() {
+    let (pairs, rest) = digits.as_chunks();
+    if !rest.is_empty() || digits.is_empty() {
         return None;
     }
-    Some(pairs.map(|pair| pair[0] << 4 | pair[1]).collect())
+    Some(pairs.iter().map(|[high, low]| high << 4 | low).collect())
 }
 
 #[cfg(test)]

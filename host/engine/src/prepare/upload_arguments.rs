@@ -1,6 +1,7 @@
 //! Arguments of the kind `upload`, typed as `LOCAL` or `LOCAL:REST`. A job stores each file's path
 //! and digest, and every process that runs the job opens the file again.
 use crate::EngineError;
+use data_encoding::HEXLOWER;
 use quorate_contract::{Argument, ArgumentKind, Manifest, Upload};
 use quorate_ports::UploadFile;
 use quorate_runner::Uploads;
@@ -37,7 +38,7 @@ impl OpenUpload {
                 hash.update(&block[..length]);
                 size += length as u64;
             }
-            Ok(Self { path: path.into(), file, size, sha256: format!("{:x}", hash.finalize()) })
+            Ok(Self { path: path.into(), file, size, sha256: HEXLOWER.encode(&hash.finalize()) })
         };
         open().map_err(|error| format!("cannot read {path}: {error}"))
     }

@@ -129,7 +129,7 @@ impl Condition {
             // The lease and the node lock have their own checks.
             locked_by: Vec::new(),
             boot: is_harmless.then(|| "another".into()),
-            has_process: Some(matches!(step, Stop | Unmark)).filter(|_| !is_harmless),
+            has_process: (!is_harmless).then_some(matches!(step, Stop | Unmark)),
             unreadable: (self == Unreadable).then(|| "permission denied".into()),
             directories: self.directories(step),
             unmounted: Vec::from_iter((self == Unmounted).then(|| "/two".into())),

@@ -1,4 +1,5 @@
 //! Supplies the content of files as the standard input of actions. The content is never journalled.
+use data_encoding::HEXLOWER;
 use quorate_ports::{CallError, Secret, UploadFile};
 use sha2::{Digest, Sha256};
 use std::{collections::BTreeMap, sync::Arc};
@@ -102,7 +103,7 @@ async fn read(file: Arc<dyn UploadFile>, offset: u64, length: u64) -> Result<Vec
 
 /// Returns the SHA-256 in lower-case hexadecimal.
 pub(crate) fn sha256(bytes: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(bytes))
+    HEXLOWER.encode(&Sha256::digest(bytes))
 }
 
 /// Replaces each `{{NAME}}`. Braces around anything else stay, and so do braces within a value.

@@ -1,4 +1,5 @@
 //! The digest that identifies an action's content, and the summary that names it for display.
+use data_encoding::HEXLOWER;
 use quorate_ports::{Action, ActionKind, ActionSecrets, Nonce, Program};
 use sha2::{Digest, Sha256};
 
@@ -37,7 +38,7 @@ pub(super) fn action_digest(
     action.private_files.iter().for_each(|file| part(file.name.as_bytes()));
     secrets.descriptions().for_each(|handle| part(handle.as_bytes()));
     copy_nonce.iter().for_each(|copy_nonce| part(copy_nonce.to_string().as_bytes()));
-    format!("{:x}", hash.finalize())
+    HEXLOWER.encode(&hash.finalize())
 }
 
 /// Returns the program's name, for display. Arguments are left out, since they may be sensitive.

@@ -24,7 +24,7 @@ fn new_process_job(failing: usize, down: Option<u8>) -> RunnerEnv {
     *env.cluster.fails.lock().unwrap() = Some(Box::new(move |node, command| {
         let less = |left: usize| left.checked_sub(1);
         let fails = (node, command) == (1, "info")
-            && left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok();
+            && left.try_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok();
         fails.then_some(STOPPED)
     }));
     env

@@ -84,7 +84,7 @@ async fn output(call: Call, stream: OutputStream) -> Result<Reply, Problem> {
         return Err(Refusal::invalid("node", "expected a node as `quorate show` lists it").into());
     }
     let is_tail = call.query.switch("tail") == Some(true);
-    let offset = Some(call.query.number("offset").unwrap_or(0)).filter(|_| !is_tail);
+    let offset = (!is_tail).then(|| call.query.number("offset").unwrap_or(0));
     let limit = call.query.number("bytes").unwrap_or(MAX_OUTPUT_BYTES);
     let output = (&JobId(task.id), &NodeKey(node.into()), stream);
     let (offset, size, bytes) =

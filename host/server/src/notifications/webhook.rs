@@ -41,7 +41,7 @@ fn read_key(path: &Path) -> Result<hmac::Key, EngineError> {
     let line = text.trim_start_matches('\u{feff}').trim().lines().next().unwrap_or_default().trim();
     let key = match line.strip_prefix("whsec_") {
         Some(encoded) => BASE64.decode(encoded.as_bytes()).ok(),
-        None => Some(line.as_bytes().to_vec()).filter(|_| !line.contains('\0')),
+        None => (!line.contains('\0')).then(|| line.as_bytes().to_vec()),
     };
     match key.filter(|key| KEY_BYTES.contains(&key.len())) {
         Some(key) => Ok(hmac::Key::new(hmac::HMAC_SHA256, &key)),

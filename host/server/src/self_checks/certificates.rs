@@ -10,7 +10,7 @@ use std::{ops::Range, path::Path};
 use x509_cert::{Certificate, der::Decode, time::Time};
 
 fn lifetime(certificate: &[u8]) -> Option<Range<u64>> {
-    let validity = Certificate::from_der(certificate).ok()?.tbs_certificate.validity;
+    let validity = *Certificate::from_der(certificate).ok()?.tbs_certificate().validity();
     let ms = |time: Time| time.to_unix_duration().as_millis() as u64;
     Some(ms(validity.not_before)..ms(validity.not_after))
 }

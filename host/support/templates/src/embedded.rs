@@ -5,7 +5,7 @@ include!(concat!(env!("OUT_DIR"), "/files.rs"));
 
 /// The version of all SDKs. Raise it, here and in each SDK, in every release that changes one.
 /// It stays within 0.2, so that it satisfies a Cargo requirement on any released version.
-pub const SDK_VERSION: semver::Version = semver::Version::new(0, 2, 1);
+pub const SDK_VERSION: semver::Version = semver::Version::new(0, 2, 2);
 
 /// The directory of a project that holds the SDK's code.
 pub(crate) const SDK_DIR: &str = "quorate/";

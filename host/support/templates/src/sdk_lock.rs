@@ -5,6 +5,7 @@ use crate::{
     go_module::{DEFAULT_MODULE, with_import_path},
     sdk_error::SdkError,
 };
+use data_encoding::HEXLOWER;
 use semver::Version;
 use sha2::{Digest, Sha256};
 use std::{
@@ -81,7 +82,7 @@ pub(crate) fn unix_text(bytes: &[u8]) -> String {
 
 /// Returns a digest that depends neither on line ends nor on the name of a Go module.
 pub(crate) fn digest(bytes: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(with_import_path(&unix_text(bytes), DEFAULT_MODULE)))
+    HEXLOWER.encode(&Sha256::digest(with_import_path(&unix_text(bytes), DEFAULT_MODULE)))
 }
 
 /// Returns `true` if the path stays in the SDK's directories. An update removes listed files.

@@ -163,8 +163,8 @@ impl StartFacts {
                 let (problem, cure) =
                     (format!("{RACKDC} has no {key}"), format!("add {key}={in_ring}"));
                 let kind = ObstacleKind::Identity(key);
-                return Some(StartObstacle::new(kind, &file.name, problem, cure))
-                    .filter(|_| age != FileAge::Unchanged);
+                return (age != FileAge::Unchanged)
+                    .then(|| StartObstacle::new(kind, &file.name, problem, cure));
             };
             let is_ignored = has_own_checks || self.mentions(&format!("-Dcassandra.ignore_{key}"));
             changed_identity(&file.name, key, &written, in_ring)

@@ -1,4 +1,5 @@
 //! The digest that identifies a component.
+use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use std::fmt;
@@ -11,7 +12,7 @@ pub struct ComponentDigest(String);
 impl ComponentDigest {
     /// Hashes `bytes`.
     pub fn from_bytes(bytes: &[u8]) -> Self {
-        Self(format!("{:x}", Sha256::digest(bytes)))
+        Self(HEXLOWER.encode(&Sha256::digest(bytes)))
     }
 }
 

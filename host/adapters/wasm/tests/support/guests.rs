@@ -19,7 +19,7 @@ pub fn clear_build_env(program: &mut std::process::Command) {
 /// Returns a component of a folder of `tests`. It is built beside the bundled components and in
 /// their profile, so that it reuses their dependencies.
 pub fn guest(folder: &str, name: &str) -> Vec<u8> {
-    let target = std::env::current_exe().unwrap().with_file_name("../build/quorate-components");
+    let target = quorate_fixtures::components_directory();
     once_per_run(env!("CARGO_TARGET_TMPDIR"), &format!("{folder}-{name}"), || {
         build(folder, name, &target);
     });

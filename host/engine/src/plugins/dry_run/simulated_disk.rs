@@ -1,4 +1,5 @@
 //! The in-memory files of a simulated node. Every file can be replaced, and none is a link.
+use data_encoding::HEXLOWER;
 use quorate_contract::{FileFacts, WriteOptions};
 use quorate_ports::{CallError, FileCall, FileOperation, FileResponse, Secret};
 use quorate_runner::Uploads;
@@ -24,7 +25,7 @@ impl SimulatedFile {
     }
 
     fn sha256(&self) -> String {
-        format!("{:x}", Sha256::digest(self.bytes.expose()))
+        HEXLOWER.encode(&Sha256::digest(self.bytes.expose()))
     }
 }
 

@@ -154,7 +154,7 @@ impl OutputFaults for ScriptedOutputFaults {
 /// Counts `left` down, and fails unless it was 0.
 fn fail_while_counted(left: &AtomicU32, path: &str) -> Result<(), OutputsError> {
     let less = |left: u32| left.checked_sub(1);
-    match left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less) {
+    match left.try_update(Ordering::Relaxed, Ordering::Relaxed, less) {
         Err(_) => Ok(()),
         Ok(_) => Err(disk_full(path)),
     }

@@ -5,6 +5,7 @@ mod script;
 mod secrets;
 
 use crate::fake::{RunnerEnv, command};
+use data_encoding::HEXLOWER;
 use quorate_contract::WriteOptions;
 use quorate_journal::{JournalEntry, Record, encode};
 use quorate_ports::{CommandHost, FileCall, FileOperation, Outcome, Secret, UploadFile};
@@ -15,7 +16,7 @@ use sha2::{Digest, Sha256};
 use std::{fs, path::Path, sync::Arc};
 
 fn sha256(bytes: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(bytes))
+    HEXLOWER.encode(&Sha256::digest(bytes))
 }
 
 fn env_in(root: &Path, command: Arc<dyn CommandHost>) -> RunnerEnv {
