@@ -101,15 +101,14 @@ def python_dict(name: str, fields: list[Member]) -> Iterator[str]:
         constant = member.schema.get("const")
         kind = f'Literal["{constant}"]' if constant else type_name(member.schema, PYTHON)
         yield from comment(member.schema, "    # ")
-        yield f'    "{member.name}": {kind}{" | None" if member.is_nullable else ""},'
-    yield "})" if all(member.is_required for member in fields) else "}, total=False)"
+        kind += " | None" if member.is_nullable else ""
+        yield f'    "{member.name}": {kind if member.is_required else f"NotRequired[{kind}]"},'
+    yield "})"
 
 
 def python_definition(name: str, definition: Schema) -> Iterator[str]:
     yield ""
     yield from comment(definition, "# ")
-    required = [member for member in members(definition) if member.is_required]
-    optional = [member for member in members(definition) if not member.is_required]
     if values := enum_values(definition):
         yield f"{name} = Literal["
         for value, schema in values.items():
@@ -122,17 +121,13 @@ def python_definition(name: str, definition: Schema) -> Iterator[str]:
         yield from ["", f"{name} = (", "    " + "\n    | ".join(variants), ")"]
     elif definition["type"] != "object":
         yield f"{name} = {type_name(definition, PYTHON)}"
-    elif required and optional:
-        # Python 3.10 has no NotRequired.
-        yield from python_dict(f"_{name}Required", required)
-        yield from python_dict(f"_{name}Optional", optional)
-        yield f"class {name}(_{name}Required, _{name}Optional): ..."
     else:
-        yield from python_dict(name, required or optional)
+        yield from python_dict(name, members(definition))
 
 
 def python(definitions: dict[str, Schema]) -> Iterator[str]:
-    yield from [f"# {NOTICE}", f'"""{SUMMARY}, as typed dicts."""', "", "from typing import Any, Literal, TypedDict"]
+    yield from [f"# {NOTICE}", f'"""{SUMMARY}, as typed dicts."""', ""]
+    yield "from typing import Any, Literal, NotRequired, TypedDict"
     for name, definition in in_dependency_order(definitions).items():
         yield from python_definition(name, definition)
 

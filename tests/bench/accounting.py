@@ -4,8 +4,6 @@ The benchmark is the first process of its own namespaces. So it inherits the nod
 process accounting covers only its descendants, and nothing outlives it.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

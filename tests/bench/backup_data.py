@@ -1,7 +1,5 @@
 """The SSTables of simulated nodes, and earlier backups of them."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import random

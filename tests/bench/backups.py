@@ -1,7 +1,5 @@
 """Checks that no cost of backups, restores and repairs grows faster than the work. README.md has the method."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import json

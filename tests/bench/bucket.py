@@ -1,7 +1,5 @@
 """An S3 bucket in memory that counts its requests. It has what rclone needs for small objects."""
 
-from __future__ import annotations
-
 import bisect
 import hashlib
 import threading

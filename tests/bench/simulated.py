@@ -1,5 +1,4 @@
 """Measures `doctor`, reports and whole jobs on large simulated clusters. README.md has the method."""
-from __future__ import annotations
 
 import argparse
 import json

@@ -1,5 +1,4 @@
 """Times two backups and a restore by quorate and by Medusa, on one cluster and S3 server, and prints the medians."""
-from __future__ import annotations
 
 import argparse
 import collections

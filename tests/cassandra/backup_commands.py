@@ -1,5 +1,4 @@
 """quorate's command lines for backups in an S3 store, as the tests and the benchmark use them."""
-from __future__ import annotations
 
 import subprocess
 

@@ -1,5 +1,4 @@
 """`backup --store`, `backups`, and each kind of restore, with a real S3 server."""
-from __future__ import annotations
 
 import contextlib
 import copy

@@ -1,5 +1,4 @@
 """Gigabytes of incompressible rows for the benchmarks. They are written once without a server, and then imported."""
-from __future__ import annotations
 
 import concurrent.futures
 import os

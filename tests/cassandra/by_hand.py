@@ -3,7 +3,6 @@
 This operator types in no time, asks all nodes at once, and sees at once when a node opens its CQL port. The node that
 changes is not a seed. `cluster.nodes` holds the live members before the change; the caller updates it.
 """
-from __future__ import annotations
 
 import concurrent.futures
 import re

@@ -3,7 +3,6 @@
 Each round adds AMOUNT to the counters 0 to KEYS - 1, through one node and without retries. After ROUNDS rounds, it
 goes on until its standard input ends. Then it prints the number of rounds.
 """
-from __future__ import annotations
 
 import select
 import sys

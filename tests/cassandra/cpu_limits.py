@@ -1,5 +1,4 @@
 """Limits each node's processor time with a cgroup, as a machine of its own would. Needs root."""
-from __future__ import annotations
 
 import contextlib
 import os

@@ -1,7 +1,5 @@
 """`quorate cql` and `quorate stress`: every type, paging, errors, and the keyspace of the load."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,5 +1,4 @@
 """A real Cassandra that ends at its start."""
-from __future__ import annotations
 
 import os
 

@@ -1,5 +1,4 @@
 """`backups drill` on a spare host, with an encrypted S3 store."""
-from __future__ import annotations
 
 import json
 import secrets

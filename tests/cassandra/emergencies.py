@@ -1,5 +1,4 @@
 """Follows the manual's pages "A node is down" and "I deleted data". The harness causes each emergency."""
-from __future__ import annotations
 
 import contextlib
 import functools

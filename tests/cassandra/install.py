@@ -49,17 +49,23 @@ class Installation:
         return self.version.startswith("3.")
 
 
-def find_java() -> tuple[Path, str]:
-    """The java to use and its full version."""
-    home = os.environ.get("JAVA_HOME")
-    named = Path(home, "bin", "java") if home else shutil.which("java")
-    if not named or not Path(named).exists():
-        raise Missing("no java: install a JDK 17, or set JAVA_HOME to one")
-    answer = subprocess.run([named, "-version"], capture_output=True, text=True, check=True)
+def java_version(java: Path) -> str:
+    answer = subprocess.run([java, "-version"], capture_output=True, text=True, check=True)
     version = re.search(r'version "([^"]+)"', answer.stderr)
-    if not version or version[1].split(".")[0] != "17":
-        raise Missing(f"{named} isn't Java 17: {answer.stderr.splitlines()[0]}; set JAVA_HOME")
-    return Path(named).resolve(), version[1]
+    if not version:
+        raise Missing(f"{java} prints no version: {answer.stderr}")
+    return version[1]
+
+
+def find_java(cache: Path, version: str) -> Path:
+    """A Java that runs this Cassandra: that of the machine if it is 17, or else one of conda-forge."""
+    if version.startswith("3."):
+        return fetch_from_conda(cache / "openjdk-8", "openjdk=8") / "java"
+    home = os.environ.get("JAVA_HOME")
+    named = shutil.which("java", path=Path(home, "bin") if home else None)
+    if named and java_version(Path(named)).split(".")[0] == "17":
+        return Path(named).resolve()
+    return (fetch_from_conda(cache / "openjdk-17", "openjdk=17") / "java").resolve()
 
 
 def program(name: str, package: str) -> Path:
@@ -117,12 +123,13 @@ def fetch_thrift(cache: Path) -> Path:
     return jar
 
 
-def fetch_from_conda(prefix: Path, *packages: str) -> Path:
+def fetch_from_conda(prefix: Path, *packages: str, with_dependencies: bool = False) -> Path:
     """Installs packages of conda-forge, unless they are there. Returns the directory of their programs."""
     if not (prefix / "complete").is_file():
         print(f"installing {' and '.join(packages)} with micromamba", flush=True)
         shutil.rmtree(prefix, ignore_errors=True)
-        create = ["create", "--yes", "--no-deps", "--prefix", prefix, "--channel", "conda-forge", *packages]
+        create = ["create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *packages]
+        create += [] if with_dependencies else ["--no-deps"]
         run([program("micromamba", "micromamba"), *create], prefix.parent / "micromamba.log")
         (prefix / "complete").touch()
     return prefix / "bin"
@@ -157,15 +164,13 @@ def install(cache: Path, version: str = DEFAULT_VERSION) -> Installation:
     """
     program("sshd", "openssh-server")
     program("ssh-keygen", "openssh-client")
-    java, java_version = find_java()
     cache = cache.absolute()
     with locked(cache):
-        lib, python = fetch_jars(cache, version), make_venv(cache)
+        java, lib, python = find_java(cache, version), fetch_jars(cache, version), make_venv(cache)
         jars = tuple(sorted(lib.glob("*.jar")))
         if version.startswith("3."):
-            java = fetch_from_conda(cache / "openjdk-8", "openjdk=8") / "java"
             jars += (fetch_thrift(cache),)
-    suffix = digest(java_version, str(java), *map(str, jars), (HERE / "jvm.py").read_text())
+    suffix = digest(java_version(java), str(java), *map(str, jars), (HERE / "jvm.py").read_text())
     return Installation(
         cache=cache,
         version=version,

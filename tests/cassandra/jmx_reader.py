@@ -1,5 +1,4 @@
 """Reads nodes through quorate's adapters for JMX and for nodetool, and compares their answers."""
-from __future__ import annotations
 
 import contextlib
 import dataclasses

@@ -1,5 +1,4 @@
 """The ways in which a node serves JMX, as options for the JVMs of its server and its nodetool."""
-from __future__ import annotations
 
 from pathlib import Path
 from typing import Literal, NamedTuple

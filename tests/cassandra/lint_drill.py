@@ -1,5 +1,4 @@
 """Compiles the drill's reader for Java 8, which Cassandra 3 needs. Any warning fails."""
-from __future__ import annotations
 
 import tempfile
 

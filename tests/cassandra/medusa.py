@@ -1,18 +1,18 @@
 """Medusa on the nodes of a cluster, as the yardstick of `backup_bench.py`."""
-from __future__ import annotations
 
 import concurrent.futures
 import shlex
 import subprocess
-import sys
 from pathlib import Path
 
 from cluster import Cluster
-from install import digest, locked, run
+from install import digest, fetch_from_conda, locked, run
 from node import Node, NodeFault
 from s3 import BUCKET, HOST, REGION, Store
 
 PACKAGE = "cassandra-medusa==0.31.0"
+# Medusa refuses any newer Python.
+PYTHON = "python=3.12"
 
 # An empty bandwidth means no limit. Medusa's default is one file at a time; rclone's is four.
 # The harness's nodetool takes no options for the JVM.
@@ -47,11 +47,12 @@ monitoring_provider = None
 
 def install_medusa(cache: Path) -> Path:
     """Returns the program, which comes from PyPI at the first call."""
-    venv = cache / f"medusa-{digest(PACKAGE, sys.version)}"
+    venv = cache / f"medusa-{digest(PACKAGE, PYTHON)}"
     with locked(cache):
         if not (venv / "complete").is_file():
             print("installing Medusa with pip", flush=True)
-            run([sys.executable, "-m", "venv", "--clear", venv], cache / "venv.log")
+            python = fetch_from_conda(cache / f"python-{digest(PYTHON)}", PYTHON, with_dependencies=True) / "python"
+            run([python, "-m", "venv", "--clear", venv], cache / "venv.log")
             run([venv / "bin" / "pip", "install", "--quiet", PACKAGE], cache / "pip.log")
             (venv / "complete").touch()
     return venv / "bin" / "medusa"

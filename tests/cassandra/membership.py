@@ -3,7 +3,6 @@
 The tests of a release follow each other on one cluster, and each can also run alone. Each writes new values before its
 change, so that copies from an earlier ring cannot stand in for rows that were not streamed.
 """
-from __future__ import annotations
 
 import contextlib
 import functools

@@ -1,5 +1,4 @@
 """Times each change of the ring by quorate and by hand, on one cluster under load, and prints the medians."""
-from __future__ import annotations
 
 import argparse
 import signal

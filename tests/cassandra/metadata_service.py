@@ -1,5 +1,4 @@
 """The manual's way from 5.0 to 6.0, with the host ids that each source shows on it."""
-from __future__ import annotations
 
 import re
 import subprocess

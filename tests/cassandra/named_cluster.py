@@ -1,5 +1,4 @@
 """A named cluster with sudo, a jump host, and logins for JMX and CQL: `-c` alone is enough."""
-from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator

@@ -1,5 +1,4 @@
 """Counts the calls of nodetool on the nodes themselves. On a user's node, each call starts a JVM."""
-from __future__ import annotations
 
 import contextlib
 import re

@@ -1,5 +1,4 @@
 """A node with old or missing data must neither overwrite counters nor bring deleted rows back."""
-from __future__ import annotations
 
 import contextlib
 import subprocess

@@ -1,7 +1,5 @@
 """Plugins of an outside author, made with `plugin new` and installed without `shell`. They need Rust."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,5 +1,4 @@
 """Times `quorate repair` and `nodetool repair -full -pr` on each node in turn, and prints the medians."""
-from __future__ import annotations
 
 import argparse
 import contextlib

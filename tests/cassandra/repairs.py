@@ -1,5 +1,4 @@
 """`repair` with 256 tokens: joined ranges, incremental segments, retries and tables that are left out."""
-from __future__ import annotations
 
 import re
 import time

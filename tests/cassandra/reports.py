@@ -1,5 +1,4 @@
 """Runs `drift` and `advise` on real nodes, whose settings table the simulator only resembles."""
-from __future__ import annotations
 
 import re
 

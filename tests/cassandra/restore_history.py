@@ -1,5 +1,4 @@
 """Restores after events that no SSTable shows. The judge is a client that reads the rows."""
-from __future__ import annotations
 
 import hashlib
 import re

@@ -1,5 +1,4 @@
 """`restore` of tables with SAI indexes and a materialized view, from a `file://` store."""
-from __future__ import annotations
 
 import subprocess
 import time

@@ -1,5 +1,4 @@
 """Changes of the ring by quorate, with the methods of `by_hand.Operator`, and the states in which they begin."""
-from __future__ import annotations
 
 import dataclasses
 import time

@@ -1,5 +1,4 @@
 """Roll-backs and streams on the releases before 5.0, whose JMX differs. The ledger tests them on 5.0."""
-from __future__ import annotations
 
 import varied_schema
 from backups import SHAPE, UNREPLICATED, check_rows, with_store, write_rows

@@ -1,5 +1,4 @@
 """A real S3 server for a cluster, and rclone on the nodes to reach it."""
-from __future__ import annotations
 
 import contextlib
 import shutil

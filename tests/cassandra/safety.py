@@ -1,5 +1,4 @@
 """Faults that would cost a quorum or data, each provoked on real nodes."""
-from __future__ import annotations
 
 import contextlib
 import json

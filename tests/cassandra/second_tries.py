@@ -3,7 +3,6 @@
 Each node has one token. The fourth exchanges all rows of the oracles with the first node, in a short session. Its
 session with the second node carries one large partition, and is throttled.
 """
-from __future__ import annotations
 
 import concurrent.futures
 import os

@@ -2,7 +2,6 @@
 
 A query may begin with its level, as in `SERIAL: SELECT`. The default is ALL.
 """
-from __future__ import annotations
 
 import sys
 

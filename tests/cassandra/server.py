@@ -1,5 +1,4 @@
 """`quorate serve` on a real cluster: a scheduled restart outlives the server, and health is reported."""
-from __future__ import annotations
 
 import json
 import os

@@ -3,7 +3,6 @@
 Where quorate allows a harmful step, a test goes on as the operator would, so that its failure
 shows the harm. It looks at exit codes and messages only afterwards.
 """
-from __future__ import annotations
 
 import contextlib
 import json

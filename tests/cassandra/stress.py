@@ -1,7 +1,5 @@
 """`quorate stress`, running beside something else."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 

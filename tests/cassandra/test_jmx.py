@@ -3,7 +3,6 @@
 The first node is a stock one, at 127.0.0.1:7199. The second serves JMX at its own address and wants a password. So
 every new session for the second node meets the wrong Cassandra first.
 """
-from __future__ import annotations
 
 import contextlib
 import dataclasses

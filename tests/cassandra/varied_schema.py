@@ -1,5 +1,4 @@
 """A keyspace with the kinds of schema that a restore most easily gets wrong."""
-from __future__ import annotations
 
 import subprocess
 

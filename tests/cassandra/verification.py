@@ -1,5 +1,4 @@
 """`configure` and `upgrade` compare their changes with the running Cassandra, without false failures."""
-from __future__ import annotations
 
 import contextlib
 import re

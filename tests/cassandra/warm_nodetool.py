@@ -1,7 +1,5 @@
 """Starts WarmNodetool.java once for each release, and lets nodes use it."""
 
-from __future__ import annotations
-
 import atexit
 import functools
 import shutil

@@ -1,7 +1,5 @@
 """The servers and clusters on which the dashboard is tested, measured and photographed."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import ExitStack

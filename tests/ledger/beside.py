@@ -1,7 +1,5 @@
 """The ledger beside a test of another suite. That cluster needs views, and must have no dynamic snitch."""
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Runs trials one after another, on one cluster for as long as that suits them, and records their results."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import json

@@ -1,7 +1,5 @@
 """Compares every replica with the ledger, after the clients have stopped. Only its SERIAL reads repair."""
 
-from __future__ import annotations
-
 import collections
 import contextlib
 import itertools

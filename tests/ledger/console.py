@@ -1,7 +1,5 @@
 """An operator at a terminal, who runs a job and then does what quorate prints."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import time

@@ -1,7 +1,5 @@
 """An encrypted S3 store that is saved with the testbed's cluster."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import time

@@ -1,7 +1,5 @@
 """A cluster on loopback whose links can be cut and whose disks can fill. It needs namespaces of its own."""
 
-from __future__ import annotations
-
 import contextlib
 import random
 import re

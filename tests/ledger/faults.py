@@ -1,7 +1,5 @@
 """The faults. Each returns when its cause is mended; whatever else is needed, quorate has to say."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """What happens to a cluster around a backup, and a trial that restores the backup afterwards."""
 
-from __future__ import annotations
-
 import random
 import time
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The restores that follow a history. Each does what a refusal says, and excuses only what its job has warned of."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import random

@@ -1,7 +1,5 @@
 """Looks for a store's key, plain or as rclone obscures it, in files and in the list of processes."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """The ledger's record of a write, and the values that a read may return after some writes."""
 
-from __future__ import annotations
-
 import enum
 import math
 from collections.abc import Iterator, Mapping, Sequence

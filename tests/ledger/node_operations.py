@@ -1,7 +1,5 @@
 """The operations that leave the ring as it is."""
 
-from __future__ import annotations
-
 from quorate import Running
 
 from tests.ledger.operation import ACCEPT_LOSS, REPORT_STALLS, Moment, Operation

@@ -1,7 +1,5 @@
 """The description of one operation, which a trial runs."""
 
-from __future__ import annotations
-
 import enum
 import math
 import random

@@ -1,7 +1,5 @@
 """The replicas of each partition, from `nodetool describering`."""
 
-from __future__ import annotations
-
 import bisect
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor

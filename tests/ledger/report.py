@@ -1,7 +1,5 @@
 """Prints the manual's table from the last result of each case: `python3 -m tests.ledger.report`."""
 
-from __future__ import annotations
-
 import collections
 import json
 

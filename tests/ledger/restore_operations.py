@@ -1,7 +1,5 @@
 """The restores. Each takes a backup while the clients write, and then causes the loss that it mends."""
 
-from __future__ import annotations
-
 import math
 import re
 import time

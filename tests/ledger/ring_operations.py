@@ -1,7 +1,5 @@
 """The operations that change the ring."""
 
-from __future__ import annotations
-
 import shutil
 import time
 

@@ -1,7 +1,5 @@
 """The kinds of data: each table's schema, its next write, and how its rows become cells."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from typing import Any, NamedTuple

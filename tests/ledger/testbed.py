@@ -1,7 +1,5 @@
 """A cluster with its ledger and its operator."""
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import time

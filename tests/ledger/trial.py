@@ -1,7 +1,5 @@
 """One trial: an operation under the ledger's clients, a fault in the middle, quorate's advice, and the check."""
 
-from __future__ import annotations
-
 import random
 import re
 import time

@@ -1,7 +1,5 @@
 """Creates the ledger's view anew, and holds or finishes its build."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 

@@ -1,7 +1,5 @@
 """Clients that write and read at a quorum, and record the outcome of each write. None sends a write twice."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import random
@@ -9,7 +7,7 @@ import ssl
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from tests.ledger.model import Cells, Mismatch, Outcome, Write, roll_back
 from tests.ledger.tables import Table
@@ -21,7 +19,6 @@ PATIENCE_SECONDS = 3
 # Writes a second to each table. More would take the cores from the operation.
 RATE = 0.75
 
-T = TypeVar("T", bound=Table)
 
 
 class Finding(NamedTuple):
@@ -139,7 +136,7 @@ class Ledger:
     def connect(self, address: str, timeout: float = 30) -> contextlib.AbstractContextManager[native.Connection]:
         return native.connect(address, self.login, timeout, self.tls)
 
-    def table(self, kind: type[T]) -> T:
+    def table[T: Table](self, kind: type[T]) -> T:
         """Returns the first table of exactly this class."""
         return next(table for table in self.tables if type(table) is kind)
 

@@ -1,5 +1,4 @@
 """The life of a cluster. The tests follow each other, and each creates a cluster if it needs one."""
-from __future__ import annotations
 
 import contextlib
 import time

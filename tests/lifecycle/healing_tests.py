@@ -1,5 +1,4 @@
 """A server repairs the cluster by itself, under load."""
-from __future__ import annotations
 
 import contextlib
 import re

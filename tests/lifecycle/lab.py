@@ -1,5 +1,4 @@
 """The cluster under test. All its state is in one directory, so another process can take it over."""
-from __future__ import annotations
 
 import dataclasses
 import json

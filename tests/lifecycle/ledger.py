@@ -1,5 +1,4 @@
 """Rows that are written once each, before and during a job. The load's overwrites could hide a loss."""
-from __future__ import annotations
 
 import contextlib
 import itertools

@@ -1,5 +1,4 @@
 """Creates, moves, replaces and deletes a real cluster on machines of the provider `netns`."""
-from __future__ import annotations
 
 import argparse
 import os

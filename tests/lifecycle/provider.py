@@ -1,5 +1,4 @@
 """Calls the provider `netns` as quorate does, and logs in to its machines."""
-from __future__ import annotations
 
 import json
 import subprocess

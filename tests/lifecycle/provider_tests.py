@@ -1,5 +1,4 @@
 """Tests of the provider alone. They need neither quorate nor Cassandra."""
-from __future__ import annotations
 
 import contextlib
 import fcntl

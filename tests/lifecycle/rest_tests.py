@@ -1,5 +1,4 @@
 """A server creates, grows, shrinks and deletes a cluster. It gets nothing but REST calls."""
-from __future__ import annotations
 
 import contextlib
 import hashlib

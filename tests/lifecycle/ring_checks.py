@@ -1,5 +1,4 @@
 """Checks of a finished cluster of one data center, read from the nodes without quorate."""
-from __future__ import annotations
 
 import collections
 import re

@@ -1,5 +1,4 @@
 """`quorate serve` beside the cluster under test, with copies of its secrets."""
-from __future__ import annotations
 
 import contextlib
 import re

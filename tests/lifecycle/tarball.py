@@ -1,5 +1,4 @@
 """A tarball of a few kilobytes that installs like Cassandra's. Its jars stay in the shared cache."""
-from __future__ import annotations
 
 import shutil
 import tarfile

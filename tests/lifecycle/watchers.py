@@ -1,5 +1,4 @@
 """Checks that run beside a job, each in a thread. A check fails when its `with` ends."""
-from __future__ import annotations
 
 import collections
 import contextlib

@@ -1,5 +1,4 @@
 """A container with systemd as its first process. It boots again when it is rebooted."""
-from __future__ import annotations
 
 import contextlib
 import os

@@ -1,5 +1,4 @@
 """The commands that work on Cassandra's data, each judged by the rows and by the files on the node."""
-from __future__ import annotations
 
 import os
 import re

@@ -1,5 +1,4 @@
 """A Cassandra node on a machine of its own, set up as an operator would."""
-from __future__ import annotations
 
 import contextlib
 import enum

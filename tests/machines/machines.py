@@ -1,5 +1,4 @@
 """A cluster of machines. It has the members of `tests/cassandra`'s `Cluster` that the load and the oracle use."""
-from __future__ import annotations
 
 import concurrent.futures
 import contextlib

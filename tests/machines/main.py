@@ -1,5 +1,4 @@
 """Tests of quorate on machines with systemd, for every release of Cassandra. README.md says what they need."""
-from __future__ import annotations
 
 import argparse
 import os

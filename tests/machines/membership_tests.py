@@ -1,5 +1,4 @@
 """The commands that change the ring, on new machines that have neither Java nor Cassandra."""
-from __future__ import annotations
 
 from membership import check_seeds_are_members, under_load
 from oracle import KEYSPACE, Oracle

@@ -1,5 +1,4 @@
 """What is new in Cassandra 6: the metadata service, and host ids that are the same in every cluster."""
-from __future__ import annotations
 
 import re
 

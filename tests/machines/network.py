@@ -2,7 +2,6 @@
 
 Nothing connects it to the network of the machine that runs the tests.
 """
-from __future__ import annotations
 
 import contextlib
 import functools

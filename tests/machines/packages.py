@@ -1,5 +1,4 @@
 """Builds what a machine installs: Debian packages of Cassandra and Java, tarballs, and the index for apt."""
-from __future__ import annotations
 
 import shutil
 import subprocess

@@ -1,5 +1,4 @@
 """A cluster with TLS between nodes and to clients, JMX and CQL logins, a backup store, and the ledger's tables."""
-from __future__ import annotations
 
 import functools
 import json

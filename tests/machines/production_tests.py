@@ -1,5 +1,4 @@
 """Operations on `ProductionMachines`, each under the ledger's clients and followed by its checker."""
-from __future__ import annotations
 
 import random
 import re

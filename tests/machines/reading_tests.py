@@ -1,5 +1,4 @@
 """The verbs that only read a cluster, and the jobs that only print."""
-from __future__ import annotations
 
 import json
 import re

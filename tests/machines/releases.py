@@ -3,7 +3,6 @@
 Maven has the jars of every release, but the tarballs of only two. A release therefore gets the scripts and the
 configuration of the nearest tarball, with the edits in this file.
 """
-from __future__ import annotations
 
 import dataclasses
 import re

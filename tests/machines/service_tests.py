@@ -1,5 +1,4 @@
 """`restart`, `reboot` and `configure` under systemd. The first two nodes have an init script, the last a unit."""
-from __future__ import annotations
 
 import re
 from pathlib import Path

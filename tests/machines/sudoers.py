@@ -1,5 +1,4 @@
 """The sudoers files that the manual recommends, read from the manual."""
-from __future__ import annotations
 
 import re
 import shlex

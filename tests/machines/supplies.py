@@ -1,5 +1,4 @@
 """Fetches and builds, once, everything that machines need. Only this step uses the network."""
-from __future__ import annotations
 
 import contextlib
 import dataclasses

@@ -1,5 +1,4 @@
 """The manual's table of command by release, which holds what the tests ran."""
-from __future__ import annotations
 
 import re
 from collections.abc import Iterable

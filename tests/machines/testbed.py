@@ -1,5 +1,4 @@
 """What a test gets: a cluster of machines with rows in it, and quorate with one of the manual's sudoers files."""
-from __future__ import annotations
 
 import contextlib
 import subprocess

@@ -1,5 +1,4 @@
 """`upgrade` by apt and by tarball, under load. Each test finds the cluster as the one before has left it."""
-from __future__ import annotations
 
 import hashlib
 import re

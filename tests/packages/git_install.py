@@ -1,7 +1,5 @@
 """Installs this commit with `cargo install --git` from a local URL, outside the checkout."""
 
-from __future__ import annotations
-
 import argparse
 import shlex
 import subprocess

@@ -1,7 +1,5 @@
 """What the tests of the packages share: the built files, the demo, and counting results."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Installs and runs the packages that `cargo xtask dist` has built. Needs root, for debootstrap and chroot."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Builds this commit's packages again in another place, and compares them with those of `cargo xtask dist`."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -4,8 +4,6 @@ The binaries take turns against one simulated cluster. The verdict uses the medi
 on the machine disturbs less than the elapsed time.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import resource

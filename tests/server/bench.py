@@ -1,5 +1,4 @@
 """Measures `quorate serve` with many clusters and a long past. Needs sshd, ip and unshare."""
-from __future__ import annotations
 
 import argparse
 import asyncio

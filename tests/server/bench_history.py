@@ -1,5 +1,4 @@
 """Gives a stopped server a long past, by copying real tasks and their jobs under older ids."""
-from __future__ import annotations
 
 import hashlib
 import sqlite3

@@ -1,5 +1,4 @@
 """Load on a server: GETs at a fixed rate, and watchers of a stream of events."""
-from __future__ import annotations
 
 import asyncio
 import contextlib

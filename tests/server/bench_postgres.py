@@ -1,7 +1,5 @@
 """Measures a leader, its standby and their PostgreSQL, which has its default settings and fsync."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import os

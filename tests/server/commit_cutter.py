@@ -1,7 +1,5 @@
 """A proxy for PostgreSQL that breaks a connection in the middle of a commit."""
 
-from __future__ import annotations
-
 import select
 import socket
 import socketserver

@@ -1,5 +1,4 @@
 """Clients that outlive a server: they repeat requests, and resume streams."""
-from __future__ import annotations
 
 import http.client
 import random
@@ -8,17 +7,15 @@ import time
 import urllib.request
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from tests.support.client import Answer, Client, Event
 from tests.support.waits import PATIENCE
 
-T = TypeVar("T")
-
 GONE = (ConnectionError, http.client.HTTPException)
 
 
-def persistently(attempt: Callable[[], T]) -> T:
+def persistently[T](attempt: Callable[[], T]) -> T:
     """Tries until a server answers."""
     deadline = time.monotonic() + 2 * PATIENCE
     while True:

@@ -2,7 +2,6 @@
 
 The nodes are a real sshd with shell scripts as nodetool and service, which log what they run.
 """
-from __future__ import annotations
 
 import argparse
 import collections

@@ -1,7 +1,5 @@
 """Two servers share the work of `crashes.py`, while they and their PostgreSQL fail."""
 
-from __future__ import annotations
-
 import argparse
 import collections
 import itertools

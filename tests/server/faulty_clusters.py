@@ -1,7 +1,5 @@
 """Mock clusters whose nodes can be stopped and wedged, and whose network can be cut."""
 
-from __future__ import annotations
-
 import asyncio
 import multiprocessing
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The fixture of the API's tests, and the steps that several of them take."""
 
-from __future__ import annotations
-
 import hashlib
 from functools import cached_property
 from pathlib import Path

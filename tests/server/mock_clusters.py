@@ -1,5 +1,4 @@
 """Many mock clusters behind one real sshd, in a network namespace. Their nodetool is a shell script."""
-from __future__ import annotations
 
 import dataclasses
 import shutil

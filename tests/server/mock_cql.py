@@ -1,5 +1,4 @@
 """The CQL ports of thousands of healthy nodes in one process: `OPTIONS`, `STARTUP` and a few system tables."""
-from __future__ import annotations
 
 import asyncio
 import multiprocessing

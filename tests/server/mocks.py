@@ -1,7 +1,5 @@
 """The other ends of the server's own connections: a webhook's receiver, and a node's CQL port."""
 
-from __future__ import annotations
-
 import base64
 import json
 import socket

@@ -1,7 +1,5 @@
 """A fault of the server itself reaches its webhooks, and the alarm ends by itself."""
 
-from __future__ import annotations
-
 import shutil
 import sqlite3
 from contextlib import ExitStack, closing

@@ -1,7 +1,5 @@
 """Archives of the audit log, and a database that an older release still uses."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """A request for several clusters, of which the first goes first."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.server.ground import Ground, add_idle_cluster

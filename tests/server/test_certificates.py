@@ -1,7 +1,5 @@
 """TLS: the server's own certificate, a given one, SIGHUP, and certificates of clients."""
 
-from __future__ import annotations
-
 import http.client
 import shutil
 import signal

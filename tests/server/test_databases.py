@@ -1,7 +1,5 @@
 """A server on PostgreSQL: the login, wrong databases, and `server migrate`."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

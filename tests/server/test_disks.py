@@ -1,7 +1,5 @@
 """A server whose home directory is on a small disk."""
 
-from __future__ import annotations
-
 import os
 import secrets
 import shutil

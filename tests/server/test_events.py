@@ -1,7 +1,5 @@
 """Event streams and the audit chain, across a kill of the server."""
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import json

@@ -5,8 +5,6 @@ commands, and simulated nodes have real shells. So the run with nodes has a toke
 permission for a shell, and the run with an admin's token has no nodes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Needs `ip`, `sshd`, `curl` and `openssl`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

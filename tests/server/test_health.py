@@ -1,7 +1,5 @@
 """The six states of a CQL port, and their alarms."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 
 from tests.server.ground import Ground, past_events

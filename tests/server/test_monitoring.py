@@ -1,7 +1,5 @@
 """A real Prometheus scrapes the metrics, and accepts the alert rules and the board's queries."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Late repairs and backups are shown, and reported once."""
 
-from __future__ import annotations
-
 import sqlite3
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """A job's health check asks a real Prometheus, whose targets are scraped at different times."""
 
-from __future__ import annotations
-
 import http.server
 import json
 import threading

@@ -1,7 +1,5 @@
 """No secret is in an answer, the log, a metric, a notification or a stored file."""
 
-from __future__ import annotations
-
 import base64
 import re
 from contextlib import ExitStack

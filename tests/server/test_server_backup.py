@@ -1,7 +1,5 @@
 """The server's own backups through the command line, with PostgreSQL, rclone, S3 and a key."""
 
-from __future__ import annotations
-
 import os
 import secrets
 from collections.abc import Iterator

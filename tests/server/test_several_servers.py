@@ -1,7 +1,5 @@
 """Servers that share a database: pools, redirects, drains, and clients with several URLs."""
 
-from __future__ import annotations
-
 import json
 import signal
 import ssl

@@ -1,7 +1,5 @@
 """Webhooks are signed, and arrive in order and at least once."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import time

@@ -1,7 +1,5 @@
 """A small client of the server's REST API and its event streams."""
 
-from __future__ import annotations
-
 import http.client
 import json
 import ssl

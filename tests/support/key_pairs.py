@@ -1,7 +1,5 @@
 """Makes certificates and their keys with `openssl`."""
 
-from __future__ import annotations
-
 import hashlib
 import ssl
 import subprocess

@@ -1,5 +1,4 @@
 """A minimal client of the native protocol, version 4. Unlike a driver, it contacts only one node."""
-from __future__ import annotations
 
 import contextlib
 import io

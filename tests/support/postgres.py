@@ -3,8 +3,6 @@
 As a program, it runs the command in its arguments with QUORATE_TEST_POSTGRES set to such a server.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac

@@ -1,7 +1,5 @@
 """Running programs, to their end or in the background."""
 
-from __future__ import annotations
-
 import re
 import signal
 import subprocess

@@ -1,5 +1,4 @@
 """A real S3 server on loopback (SeaweedFS)."""
-from __future__ import annotations
 
 import json
 import re

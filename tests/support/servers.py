@@ -1,7 +1,5 @@
 """The processes of `quorate serve`, and of the simulated clusters that it manages."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 from collections.abc import Mapping

@@ -55,8 +55,8 @@ def from_debian(place: Path, programs: list[str]) -> None:
 
 
 PYTEST = "pytest==9.2.0"
-CLOUDS = ["boto3==1.45.10", "flask==3.1.3", "flask-cors==6.0.5", "moto[ec2]==5.2.7", "openstacksdk==4.27.0"]
-ESLINT = ["eslint@10.17.0", "@eslint/js@10.0.1", "typescript-eslint@8.77.0", "globals@17.15.1"]
+CLOUDS = ["boto3==1.45.15", "flask==3.1.3", "flask-cors==6.1.0", "moto[ec2]==5.2.7", "openstacksdk==4.27.0"]
+ESLINT = ["eslint@10.17.0", "@eslint/js@10.0.1", "typescript-eslint@8.80.0", "globals@17.16.0"]
 TOOLS = {
     "pip": Tool(with_pip, []),
     # It starts so often that compiling all its modules pays.
@@ -65,10 +65,11 @@ TOOLS = {
     "schemathesis": Tool(from_pypi, ["schemathesis==4.32.5"]),
     "prometheus": Tool(from_debian, ["prometheus", "promtool"]),
     "s3": Tool(from_conda, list(S3_PACKAGES)),
-    "browser": Tool(from_npm, ["playwright-core@1.64.1", "axe-core@4.14.1"]),
-    "openid-provider": Tool(from_npm, ["oidc-provider@9.16.1"]),
-    "python-lint": Tool(from_pypi, ["mypy==2.5.0", "ruff==0.17.8"]),
-    "node-lint": Tool(from_npm, [*ESLINT, "typescript@6.0", "@types/node@20"]),
+    "browser": Tool(from_npm, ["playwright-core@1.66.1", "axe-core@4.14.2"]),
+    "openid-provider": Tool(from_npm, ["oidc-provider@9.17.0"]),
+    "python-lint": Tool(from_pypi, ["mypy==2.5.0", "ruff==0.17.9"]),
+    # typescript-eslint does not work with TypeScript 7.
+    "node-lint": Tool(from_npm, [*ESLINT, "typescript@6.0", "@types/node@26"]),
 }
 
 

@@ -5,15 +5,12 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
-
-T = TypeVar("T")
 
 # The most seconds that anything may take, on a busy machine.
 PATIENCE = 240.0
 
 
-def wait_for(what: str, find: Callable[[], T | None], seconds: float = PATIENCE) -> T:
+def wait_for[T](what: str, find: Callable[[], T | None], seconds: float = PATIENCE) -> T:
     """Polls until `find` returns something true, and returns that. A long wait polls less often."""
     began = time.monotonic()
     while not (found := find()):

@@ -1,7 +1,5 @@
 """Two jobs on mock clusters, which wait in the middle of a remote command while their server is upgraded."""
 
-from __future__ import annotations
-
 import contextlib
 import shlex
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A release's binary, package and command line. As a program, it builds the released package from git."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

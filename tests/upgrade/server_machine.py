@@ -1,7 +1,5 @@
 """A Debian machine with the packaged server behind nginx, set up as the manual says."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

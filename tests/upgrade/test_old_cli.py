@@ -1,7 +1,5 @@
 """The verbs of the released command line, with a new server and a simulated cluster."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -1,7 +1,5 @@
 """Servers of both releases on one PostgreSQL database, in both orders."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The life of a packaged server under systemd. All requests pass nginx, and the commands come from the manual."""
 
-from __future__ import annotations
-
 import filecmp
 import os
 import time

@@ -4,8 +4,6 @@ Needs `import quorate:plugin/backups@0.1.0;` in wit/world.wit. Reports need the 
 `report-backups`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field

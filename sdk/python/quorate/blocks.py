@@ -1,7 +1,5 @@
 """The building blocks: procedures that quorate runs for a command, each with a narrow permission."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, Protocol

@@ -1,7 +1,7 @@
 # Code generated from contract.schema.json. DO NOT EDIT.
 """The JSON documents of the plugin contract, as typed dicts."""
 
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, NotRequired, TypedDict
 
 # The policy for an action of which the host cannot find out whether it ended.
 OnLost = Literal[
@@ -18,21 +18,21 @@ OnLost = Literal[
 # The `options` document of `nodetool`, `shell` and `script`.
 ActionOptions = TypedDict("ActionOptions", {
     # Variables that are added to the action's environment.
-    "env": dict[str, str],
+    "env": NotRequired[dict[str, str]],
     # Hides the output from the operator, and leaves it out of the job's outputs. The journal
     # keeps the part that the component receives.
-    "internal": bool,
+    "internal": NotRequired[bool],
     # The program that runs a script, overriding its first line. Only scripts take one.
-    "interpreter": str | None,
+    "interpreter": NotRequired[str | None],
     # The policy for an action whose result is lost.
-    "on-lost": OnLost,
+    "on-lost": NotRequired[OnLost],
     # Variables that get the value of a secret argument, each given as the argument's handle.
-    "secret-env": dict[str, str],
+    "secret-env": NotRequired[dict[str, str]],
     # The handle of a secret argument whose value becomes the first line of standard input.
-    "secret-stdin": str | None,
+    "secret-stdin": NotRequired[str | None],
     # The action's time limit in milliseconds.
-    "timeout-ms": int | None,
-}, total=False)
+    "timeout-ms": NotRequired[int | None],
+})
 
 # The policy after a node has failed in a stage.
 AfterFailure = Literal[
@@ -141,65 +141,62 @@ ArgumentRole = Literal[
 ]
 
 # One argument of a command.
-_ArgumentRequired = TypedDict("_ArgumentRequired", {
+Argument = TypedDict("Argument", {
     # The argument's name: `--NAME` on the command line, and the key in `RunContext.arguments`.
     "name": str,
     # The type of the value.
     "kind": ArgumentKind,
     # One line for `--help`.
     "help": str,
-})
-_ArgumentOptional = TypedDict("_ArgumentOptional", {
     # The only values that a text takes; empty for any. On a server they need no
     # `--allow-shell`.
-    "choices": list[str],
+    "choices": NotRequired[list[str]],
     # The names of arguments that cannot be combined with this one.
-    "conflicts": list[str],
+    "conflicts": NotRequired[list[str]],
     # The value that applies if the argument is not given.
-    "default": str | None,
+    "default": NotRequired[str | None],
     # The values of a single text with which the command has the role `drill`.
-    "drill-values": list[str],
+    "drill-values": NotRequired[list[str]],
     # A heading below which `--help` only names the flag, to keep the page short.
-    "heading": str | None,
+    "heading": NotRequired[str | None],
     # Help, completion and forms leave the argument out. It still works.
-    "hidden": bool,
+    "hidden": NotRequired[bool],
     # The values of a single text with which the command has the role `irreversible`.
-    "irreversible-values": list[str],
+    "irreversible-values": NotRequired[list[str]],
     # Giving it overrides a safety check. On a server, that needs an admin or a second operator.
-    "needs-approval": bool,
+    "needs-approval": NotRequired[bool],
     # The value, a `file` or a `text`, lists hosts that are to join the cluster, one on each
     # line: `ADDRESS [dc=NAME] [rack=NAME] [ssh=DESTINATION]`. The host makes them targets of
     # the job.
-    "new-hosts": bool,
+    "new-hosts": NotRequired[bool],
     # A single text that is typed without `--NAME`. A command has at most one.
-    "positional": bool,
+    "positional": NotRequired[bool],
     # The value is a command line, whose first word `shell` may run besides the manifest's
     # `programs`. A default has to begin with one of those.
-    "program": bool,
+    "program": NotRequired[bool],
     # The values of a single text with which the command changes nothing, such as `list`. Needs
     # the grant `skip-confirmation`.
-    "reading-values": list[str],
+    "reading-values": NotRequired[list[str]],
     # The argument may be given more than once, and its value is a list.
-    "repeated": bool,
+    "repeated": NotRequired[bool],
     # The argument must be given.
-    "required": bool,
+    "required": NotRequired[bool],
     # The argument's meanings to the host.
-    "roles": list[ArgumentRole],
+    "roles": NotRequired[list[ArgumentRole]],
     # The default in the jobs of a server's schedule; `true` for a flag.
-    "scheduled-default": str | None,
+    "scheduled-default": NotRequired[str | None],
     # The value never appears in a log, a journal, an event or an error.
-    "secret": bool,
+    "secret": NotRequired[bool],
     # The flag that help and printed command lines show instead of the name, without dashes.
     # `--NAME` still works, and the name stays the key of the value.
-    "shown-as": str | None,
+    "shown-as": NotRequired[str | None],
     # The argument has no `--NAME`, and takes all words after `--`.
-    "trailing": bool,
+    "trailing": NotRequired[bool],
     # `quorate set JOB NAME=VALUE` may change the value. The host calls `plan` to validate it.
-    "tunable": bool,
+    "tunable": NotRequired[bool],
     # The placeholder for the value in `--help`, such as `DIR`.
-    "value-name": str | None,
-}, total=False)
-class Argument(_ArgumentRequired, _ArgumentOptional): ...
+    "value-name": NotRequired[str | None],
+})
 
 # The new state of a backup.
 BackupChange = Literal[
@@ -217,55 +214,52 @@ BackupChange = Literal[
 # A drill that has passed, or has found damage.
 DrillResult = TypedDict("DrillResult", {
     # The time of the result, in milliseconds since 1970.
-    "at": int,
+    "at": NotRequired[int],
     # The `created-ms` of the backups that it has reported as damaged. Empty if it has passed.
-    "damaged": list[int],
+    "damaged": NotRequired[list[int]],
     # The `node` of its report, if it has made one.
-    "node": str | None,
+    "node": NotRequired[str | None],
     # The `tag` of its report, if it has made one.
-    "tag": str | None,
-}, total=False)
+    "tag": NotRequired[str | None],
+})
 
 # A node of a `RingRecord`.
-_RingRecordMemberRequired = TypedDict("_RingRecordMemberRequired", {
+RingRecordMember = TypedDict("RingRecordMember", {
     # The node's host id.
     "host-id": str,
     # The node's address in gossip.
     "address": str,
-})
-_RingRecordMemberOptional = TypedDict("_RingRecordMemberOptional", {
     # One of the node's tokens, preferably the lowest.
-    "token": str | None,
-}, total=False)
-class RingRecordMember(_RingRecordMemberRequired, _RingRecordMemberOptional): ...
+    "token": NotRequired[str | None],
+})
 
 # The facts by which the ring of a backup is recognised. A command stores them with the
 # backup.
 RingRecord = TypedDict("RingRecord", {
     # Cassandra's `cluster_name`.
-    "cluster": str,
+    "cluster": NotRequired[str],
     # A name that the command has given the ring. Records with the same id are of one ring, even
     # if they share no node.
-    "id": str | None,
+    "id": NotRequired[str | None],
     # Some of the ring's nodes. Empty for a job that has read no ring.
-    "members": list[RingRecordMember],
-}, total=False)
+    "members": NotRequired[list[RingRecordMember]],
+})
 
 # The answer of `backups.context`.
 BackupContext = TypedDict("BackupContext", {
     # The last drills of the job's store that have passed or found damage, oldest first. The
     # store may not know of that damage yet.
-    "drills": list[DrillResult],
+    "drills": NotRequired[list[DrillResult]],
     # A server runs the job. The command should then remove a ring's last complete backup only
     # if an argument with `needs-approval` allows that.
-    "has-approvals": bool,
+    "has-approvals": NotRequired[bool],
     # The `node` of the last drill that passed, so that the next can take another.
-    "last-drilled": str | None,
+    "last-drilled": NotRequired[str | None],
     # The `replication` map of each keyspace that is not local to a node, as in CQL.
-    "replication": dict[str, dict[str, str]],
+    "replication": NotRequired[dict[str, dict[str, str]]],
     # The job's ring, without an id.
-    "ring": RingRecord,
-}, total=False)
+    "ring": NotRequired[RingRecord],
+})
 
 # The state of a `ListedBackup`.
 ListedState = Literal[
@@ -284,20 +278,20 @@ ListedState = Literal[
 # A backup in a store.
 ListedBackup = TypedDict("ListedBackup", {
     # Its size on all nodes, if that is known.
-    "bytes": int | None,
+    "bytes": NotRequired[int | None],
     # The `created-ms` of the job that made it; 0 if that is unknown.
-    "created-ms": int,
+    "created-ms": NotRequired[int],
     # It is not of the job's ring.
-    "other-ring": bool,
+    "other-ring": NotRequired[bool],
     # No purge removes it.
-    "pinned": bool,
+    "pinned": NotRequired[bool],
     # Its state.
-    "state": ListedState,
+    "state": NotRequired[ListedState],
     # Its content, each as `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
-    "tables": list[str],
+    "tables": NotRequired[list[str]],
     # Its name.
-    "tag": str,
-}, total=False)
+    "tag": NotRequired[str],
+})
 
 # A fact for the history of a cluster.
 
@@ -309,44 +303,35 @@ BackupReportMade = TypedDict("BackupReportMade", {
 })
 
 # Tables get old data, so the repairs that began before this report no longer count.
-_BackupReportRestoredRequired = TypedDict("_BackupReportRestoredRequired", {
+BackupReportRestored = TypedDict("BackupReportRestored", {
     "event": Literal["restored"],
-})
-_BackupReportRestoredOptional = TypedDict("_BackupReportRestoredOptional", {
     # Each is `KEYSPACE` or `KEYSPACE.TABLE`. Empty for all tables.
-    "tables": list[str],
-}, total=False)
-class BackupReportRestored(_BackupReportRestoredRequired, _BackupReportRestoredOptional): ...
+    "tables": NotRequired[list[str]],
+})
 
 # This job, which has the role `drill`, begins to restore a node's part of a backup. The
 # drill has passed once the job is done.
-_BackupReportDrillRequired = TypedDict("_BackupReportDrillRequired", {
+BackupReportDrill = TypedDict("BackupReportDrill", {
     "event": Literal["drill"],
     # The name of the backup.
     "tag": str,
     # The address of the node whose part it is.
     "node": str,
-})
-_BackupReportDrillOptional = TypedDict("_BackupReportDrillOptional", {
     # The `created-ms` of the job that made the backup. With it, a pass does not end the alarm
     # for a newer backup.
-    "backup": int | None,
-}, total=False)
-class BackupReportDrill(_BackupReportDrillRequired, _BackupReportDrillOptional): ...
+    "backup": NotRequired[int | None],
+})
 
 # The state of earlier backups has changed.
-_BackupReportChangedRequired = TypedDict("_BackupReportChangedRequired", {
+BackupReportChanged = TypedDict("BackupReportChanged", {
     "event": Literal["changed"],
     # The `created-ms` of the jobs that made the backups.
     "backups": list[int],
     # The new state.
     "to": BackupChange,
-})
-_BackupReportChangedOptional = TypedDict("_BackupReportChangedOptional", {
     # The ring of the backups; `None` for the job's ring.
-    "ring": RingRecord | None,
-}, total=False)
-class BackupReportChanged(_BackupReportChangedRequired, _BackupReportChangedOptional): ...
+    "ring": NotRequired[RingRecord | None],
+})
 
 # The job's store has these backups now. The dashboard reads this report from a dry run, and
 # the history ignores it.
@@ -384,45 +369,39 @@ ChangeKind = Literal[
 ]
 
 # A request for the exclusive use of nodes. A run gets all of them or none.
-_ClaimRequired = TypedDict("_ClaimRequired", {
+Claim = TypedDict("Claim", {
     # The keys of the nodes.
     "nodes": list[str],
-})
-_ClaimOptional = TypedDict("_ClaimOptional", {
     # The limits of gauges that each node should meet, in the syntax of `--gate`: `no-repair`,
     # `pending-compactions<21`.
-    "gates": list[str],
+    "gates": NotRequired[list[str]],
     # The maximum wait for the gates after the run has got the nodes, in milliseconds.
-    "patience-ms": int,
-}, total=False)
-class Claim(_ClaimRequired, _ClaimOptional): ...
+    "patience-ms": NotRequired[int],
+})
 
 # A gate that doesn't hold on a claimed node.
-_UnmetRequired = TypedDict("_UnmetRequired", {
+Unmet = TypedDict("Unmet", {
     # The node's key.
     "node": str,
     # The gate, as the claim spelled it.
     "gate": str,
     # A description for the operator.
     "text": str,
-})
-_UnmetOptional = TypedDict("_UnmetOptional", {
     # The gauge's value. Absent if the node did not report it.
-    "value": int | None,
-}, total=False)
-class Unmet(_UnmetRequired, _UnmetOptional): ...
+    "value": NotRequired[int | None],
+})
 
 # A granted claim. The run holds the nodes even if some are down or miss a gate, and the
 # command decides how to proceed.
 Claimed = TypedDict("Claimed", {
     # The keys of the claimed nodes that the current node does not show as `UN`. If there are
     # any, the host has not waited for the gates.
-    "down": list[str],
+    "down": NotRequired[list[str]],
     # The gates that still did not hold after `patience_ms`. The host does not wait for such a
     # gate again until its value rises or it has held once. The host always waits for a running
     # repair.
-    "unmet": list[Unmet],
-}, total=False)
+    "unmet": NotRequired[list[Unmet]],
+})
 
 # A change of a whole cluster, before or after which there is no ring.
 ClusterChange = Literal[
@@ -451,23 +430,20 @@ FieldContent = Literal[
 ]
 
 # The field of one argument in a command's form.
-_FormFieldRequired = TypedDict("_FormFieldRequired", {
+FormField = TypedDict("FormField", {
     # The name of the argument.
     "argument": str,
     # A few words that name the field.
     "label": str,
-})
-_FormFieldOptional = TypedDict("_FormFieldOptional", {
     # The kind of its values. If absent, the argument's roles and its value name decide.
-    "content": FieldContent | None,
+    "content": NotRequired[FieldContent | None],
     # The values of its menu. Unlike `choices`, they do not limit the argument.
-    "menu": list[str],
+    "menu": NotRequired[list[str]],
     # The field is folded away, like the arguments without a field.
-    "rare": bool,
+    "rare": NotRequired[bool],
     # The field is shown only if one of these holds. Each is `ARGUMENT=VALUE`.
-    "when": list[str],
-}, total=False)
-class FormField(_FormFieldRequired, _FormFieldOptional): ...
+    "when": NotRequired[list[str]],
+})
 
 # A group of commands in `quorate --help`.
 HelpGroup = Literal[
@@ -515,36 +491,33 @@ Purpose = Literal[
 ]
 
 # A use of a command for which the dashboard has a button or a list.
-_OfferRequired = TypedDict("_OfferRequired", {
+Offer = TypedDict("Offer", {
     # The use.
     "purpose": Purpose,
-})
-_OfferOptional = TypedDict("_OfferOptional", {
     # The arguments that choose it, each as `ARGUMENT=VALUE`. A flag has the value `true`.
-    "arguments": list[str],
-}, total=False)
-class Offer(_OfferRequired, _OfferOptional): ...
+    "arguments": NotRequired[list[str]],
+})
 
 # A command's part of the help pages and of usage errors.
 CommandHelp = TypedDict("CommandHelp", {
     # Example calls, each without `quorate` and the command's name: `-c prod --canary`.
-    "examples": list[str],
+    "examples": NotRequired[list[str]],
     # The fields of the dashboard's form, in order. If there are any, the other optional
     # arguments are folded away.
-    "form": list[FormField],
+    "form": NotRequired[list[FormField]],
     # The group in `quorate --help`. Without one, the command is listed with the user's own.
-    "group": HelpGroup | None,
+    "group": NotRequired[HelpGroup | None],
     # Hints for common mistakes in the command line.
-    "hints": list[UsageHint],
+    "hints": NotRequired[list[UsageHint]],
     # The buttons and lists of the dashboard that this command serves.
-    "offers": list[Offer],
+    "offers": NotRequired[list[Offer]],
     # The place in the group, lowest first. Commands without one come last.
-    "position": int | None,
+    "position": NotRequired[int | None],
     # The help shows `--impact`, because only the operator knows the command's effect.
-    "shows-impact": bool,
+    "shows-impact": NotRequired[bool],
     # Unknown command names for which the host suggests this command.
-    "suggest-for": list[str],
-}, total=False)
+    "suggest-for": NotRequired[list[str]],
+})
 
 # A fact about a whole command.
 CommandRole = Literal[
@@ -685,33 +658,33 @@ CqlLogin = TypedDict("CqlLogin", {
 # Where and how a statement runs.
 CqlOptions = TypedDict("CqlOptions", {
     # The consistency level. If absent, `LOCAL_QUORUM`.
-    "consistency": str | None,
+    "consistency": NotRequired[str | None],
     # Replaces the job's CQL login.
-    "login": CqlLogin | None,
+    "login": NotRequired[CqlLogin | None],
     # Connects to 127.0.0.1 on the node, through an SSH tunnel.
-    "loopback": bool,
+    "loopback": NotRequired[bool],
     # The key of the coordinator; for a change, that of a target. If absent, the current node.
-    "node": str | None,
+    "node": NotRequired[str | None],
     # The time limit in milliseconds. If absent, one minute.
-    "timeout-ms": int | None,
-}, total=False)
+    "timeout-ms": NotRequired[int | None],
+})
 
 # The result of a statement.
 CqlRows = TypedDict("CqlRows", {
     # The names of the columns.
-    "columns": list[str],
+    "columns": NotRequired[list[str]],
     # Each row's values, in the order of the columns.
-    "rows": list[list[Any]],
+    "rows": NotRequired[list[list[Any]]],
     # Cassandra's warnings.
-    "warnings": list[str],
-}, total=False)
+    "warnings": NotRequired[list[str]],
+})
 
 # The data that each run of a stage sends or fetches. A plan shows its size and the expected
 # time.
 DataTransfer = TypedDict("DataTransfer", {
     # The limit that the command keeps on each node, if it has one.
-    "bytes-per-second": int | None,
-}, total=False)
+    "bytes-per-second": NotRequired[int | None],
+})
 
 # The step that helps after a failed run. It selects the advice at the end of a job, and
 # changes no decision of the scheduler.
@@ -731,23 +704,23 @@ Remedy = Literal[
 # The member `extra` of an error.
 ErrorExtra = TypedDict("ErrorExtra", {
     # The name of the command's argument that is at fault.
-    "argument": str | None,
+    "argument": NotRequired[str | None],
     # The gate at which a `wait` timed out, such as `hints`; or `starting`, with `nodetool`.
-    "gate": str | None,
+    "gate": NotRequired[str | None],
     # The step that helps after a command's failure.
-    "remedy": Remedy | None,
+    "remedy": NotRequired[Remedy | None],
     # The end of the action's standard error at the time of the error.
-    "stderr": str,
+    "stderr": NotRequired[str],
     # The end of the action's standard output at the time of the error.
-    "stdout": str,
+    "stdout": NotRequired[str],
     # The time in milliseconds after which the host gave up. Set with the code `timed-out`.
-    "timeout-ms": int | None,
+    "timeout-ms": NotRequired[int | None],
     # The value at fault, if that argument is repeated. Of `KEY=VALUE`, the key is enough.
-    "value": str | None,
-}, total=False)
+    "value": NotRequired[str | None],
+})
 
 # The metadata of a file or directory.
-_FileFactsRequired = TypedDict("_FileFactsRequired", {
+FileFacts = TypedDict("FileFacts", {
     # The path with symbolic links resolved.
     "path": str,
     # The size in bytes.
@@ -758,40 +731,34 @@ _FileFactsRequired = TypedDict("_FileFactsRequired", {
     "modified-ms": int,
     # Whether the account that actions run as could replace the file and keep its owner.
     "replaceable": bool,
-})
-_FileFactsOptional = TypedDict("_FileFactsOptional", {
     # SHA-256 of a regular file, in lower-case hexadecimal; a directory has none.
-    "sha256": str | None,
-}, total=False)
-class FileFacts(_FileFactsRequired, _FileFactsOptional): ...
+    "sha256": NotRequired[str | None],
+})
 
 # The `extra` member of a finished action. It has no members yet.
 FinishedExtra = TypedDict("FinishedExtra", {
 })
 
 # Nodes that the strategy allows to be out together.
-_GroupRequired = TypedDict("_GroupRequired", {
+Group = TypedDict("Group", {
     # The ids of waiting nodes, in order of preference.
     "nodes": list[int],
-})
-_GroupOptional = TypedDict("_GroupOptional", {
     # The maximum number of this group's nodes that are out at the same time; at least 1. If
     # absent, as many as the guard admits.
-    "max-out": int | None,
+    "max-out": NotRequired[int | None],
     # The job stops after this group, and `continue` resumes with the next.
-    "pause-after": bool,
-}, total=False)
-class Group(_GroupRequired, _GroupOptional): ...
+    "pause-after": NotRequired[bool],
+})
 
 # The context of a command that runs as a health check of another job.
 HealthCheckContext = TypedDict("HealthCheckContext", {
     # The value that this node's run set in the first stage, before that job began its work.
     # Absent in that first check, and for a node that it did not cover.
-    "baseline": Any,
+    "baseline": NotRequired[Any],
     # The baseline of another node, for one that the first check did not cover, such as a new
     # one.
-    "peer-baseline": Any,
-}, total=False)
+    "peer-baseline": NotRequired[Any],
+})
 
 # A command's effect on its node, which decides how the node is guarded. The variants are
 # ordered from the least effect to the greatest.
@@ -856,10 +823,10 @@ JmxOperation = (
 # The node and the time limit of a call over JMX.
 JmxOptions = TypedDict("JmxOptions", {
     # The key of the node. If absent, the current node.
-    "node": str | None,
+    "node": NotRequired[str | None],
     # The time limit in milliseconds. If absent, a read has one minute, and a change 30 days.
-    "timeout-ms": int | None,
-}, total=False)
+    "timeout-ms": NotRequired[int | None],
+})
 
 # The state of another job, which shows whether that job may still need its snapshots.
 JobState = Literal[
@@ -883,14 +850,14 @@ Keyspace = TypedDict("Keyspace", {
 # absent.
 LiveFacts = TypedDict("LiveFacts", {
     # An identifier of the machine's current boot.
-    "boot": str | None,
+    "boot": NotRequired[str | None],
     # The gossip generation: roughly the start of the process, in seconds since 1970.
-    "generation": int | None,
+    "generation": NotRequired[int | None],
     # The mode of `nodetool netstats`: `NORMAL`.
-    "mode": str | None,
+    "mode": NotRequired[str | None],
     # Whether the node accepts CQL clients.
-    "serving": bool | None,
-}, total=False)
+    "serving": NotRequired[bool | None],
+})
 
 # A machine that the cluster owns.
 Machine = TypedDict("Machine", {
@@ -932,7 +899,7 @@ Permission = Literal[
 ]
 
 # A command's description of itself, returned by `describe`.
-_ManifestRequired = TypedDict("_ManifestRequired", {
+Manifest = TypedDict("Manifest", {
     # The command's name, as typed: letters, digits, dashes and underscores.
     "name": str,
     # The component's own version.
@@ -941,81 +908,78 @@ _ManifestRequired = TypedDict("_ManifestRequired", {
     "summary": str,
     # The command's effect on the node that it runs on.
     "impact": Impact,
-})
-_ManifestOptional = TypedDict("_ManifestOptional", {
     # Arguments that the command takes, in the order in which `--help` shows them.
-    "arguments": list[Argument],
+    "arguments": NotRequired[list[Argument]],
     # The MBeans that it reads through `jmx`, each as a name or a pattern. Empty: Cassandra's
     # metrics, and the JVM's memory and garbage collectors.
-    "beans": list[str],
+    "beans": NotRequired[list[str]],
     # The command creates or deletes a whole cluster.
-    "cluster-change": ClusterChange | None,
+    "cluster-change": NotRequired[ClusterChange | None],
     # Whether clusters run at the same time by default.
-    "cluster-parallel": bool,
+    "cluster-parallel": NotRequired[bool],
     # Whether data centers run at the same time by default.
-    "dc-parallel": bool,
+    "dc-parallel": NotRequired[bool],
     # The directories that it reads through `files` and `peer-files`. If this list and
     # `writable_directories` are both empty, no file is excluded.
-    "directories": list[str],
+    "directories": NotRequired[list[str]],
     # The names of the stages that change nothing, anywhere. A dry run runs those with which its
     # plan begins. Each needs the impact `none`.
-    "dry-run-stages": list[str],
+    "dry-run-stages": NotRequired[list[str]],
     # Conditions that must hold, besides the host's own, before a node counts as healthy again.
     # Each has the syntax of `--gate`: `new-process`. The host refuses to run a command with an
     # unknown gate.
-    "gates": list[str],
+    "gates": NotRequired[list[str]],
     # The stage that self-healing passes to `--yes-through`, since nobody is there to resume.
-    "heal-through": str | None,
+    "heal-through": NotRequired[str | None],
     # The group, examples and hints of the command in the host's help.
-    "help": CommandHelp,
+    "help": NotRequired[CommandHelp],
     # The names of the operations that it invokes through `jmx-change`. Others are denied.
-    "jmx-operations": list[str],
+    "jmx-operations": NotRequired[list[str]],
     # The names of the stages that may have less impact. They are shown at installation, because
     # the guard does not check a stage with the impact `none`.
-    "lighter-stages": list[str],
+    "lighter-stages": NotRequired[list[str]],
     # The oldest host version that the component runs on.
-    "minimum-host": str | None,
+    "minimum-host": NotRequired[str | None],
     # The reason why `--canary` does not fit the command. The host hides and refuses that flag.
-    "no-canary": str | None,
+    "no-canary": NotRequired[str | None],
     # The only commands that it gives to `nodetool`. Empty: any command.
-    "nodetool-commands": list[str],
+    "nodetool-commands": NotRequired[list[str]],
     # The command imports `cql` or `cql-change`, but can work without them. It is then accepted
     # with `--via nodetool`, where its statements fail with the code `cql-login`.
-    "optional-cql": bool,
+    "optional-cql": NotRequired[bool],
     # If new hosts are listed, the job runs on them alone and reads no ring. The argument with
     # the role `cluster-name` then names the cluster. Every stage must have the impact `none`.
-    "optional-ring": bool,
+    "optional-ring": NotRequired[bool],
     # The permissions that the command needs besides its imports. They must be granted at
     # installation.
-    "permissions": list[Permission],
+    "permissions": NotRequired[list[Permission]],
     # The programs that the command runs through `shell`, each as the first word of a command
     # line. They are shown at installation, and others are denied. An empty list allows any
     # program.
-    "programs": list[str],
+    "programs": NotRequired[list[str]],
     # Standard output has only the command's answer: the output of its remote commands, and the
     # report of `results`. Progress goes to standard error.
-    "report": bool,
+    "report": NotRequired[bool],
     # The roles of the command; the list may be empty. If it is absent, the host ignores the
     # roles of the arguments, and infers all roles from names.
-    "roles": list[CommandRole] | None,
+    "roles": NotRequired[list[CommandRole] | None],
     # The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
     # children, and its older and newer names.
-    "settings": list[str],
+    "settings": NotRequired[list[str]],
     # The command's default strategy. If absent, the host's default applies: `topology`.
-    "strategy": str | None,
+    "strategy": NotRequired[str | None],
     # The tables that it reads, each as `KEYSPACE` or `KEYSPACE.TABLE`. If this list and
     # `writable_tables` are both empty, no table is excluded.
-    "tables": list[str],
+    "tables": NotRequired[list[str]],
     # The environment variables that the command sets for `programs`, and that are shown with
     # them. Others are denied, because a variable can make a program run another one. Ignored if
     # `programs` is empty.
-    "variables": list[str],
+    "variables": NotRequired[list[str]],
     # The directories in which it reads, writes and removes files.
-    "writable-directories": list[str],
+    "writable-directories": NotRequired[list[str]],
     # The tables that it reads and changes.
-    "writable-tables": list[str],
-}, total=False)
-class Manifest(_ManifestRequired, _ManifestOptional): ...
+    "writable-tables": NotRequired[list[str]],
+})
 
 # A machine that a plan needs.
 NewMachine = TypedDict("NewMachine", {
@@ -1029,7 +993,7 @@ NewMachine = TypedDict("NewMachine", {
 NodeState = str
 
 # A node as the cluster shows it.
-_NodeFactsRequired = TypedDict("_NodeFactsRequired", {
+NodeFacts = TypedDict("NodeFacts", {
     # The node's identifier within the job. It never changes during the job.
     "key": str,
     # The address that gossip shows.
@@ -1040,16 +1004,13 @@ _NodeFactsRequired = TypedDict("_NodeFactsRequired", {
     "rack": str,
     # The node's state when these facts were read.
     "state": NodeState,
-})
-_NodeFactsOptional = TypedDict("_NodeFactsOptional", {
     # Cassandra's host id, if the cluster knows one.
-    "host-id": str | None,
+    "host-id": NotRequired[str | None],
     # Facts that only `refresh` returns.
-    "live": LiveFacts | None,
+    "live": NotRequired[LiveFacts | None],
     # Cassandra's release version, if it is known: `5.0.4`.
-    "version": str | None,
-}, total=False)
-class NodeFacts(_NodeFactsRequired, _NodeFactsOptional): ...
+    "version": NotRequired[str | None],
+})
 
 # A statement for the last line of a completed job, from a stage of the plan or from a run.
 # Texts are short clauses in lower case. Equal texts are shown once.
@@ -1087,21 +1048,18 @@ ResultNoteNextStep = TypedDict("ResultNoteNextStep", {
 
 # The way to take back the change of the run's node with another job of the same command.
 # `show` prints one command line for all nodes with equal notes, however the job has ended.
-_ResultNoteUndoRequired = TypedDict("_ResultNoteUndoRequired", {
+ResultNoteUndo = TypedDict("ResultNoteUndo", {
     "kind": Literal["undo"],
-})
-_ResultNoteUndoOptional = TypedDict("_ResultNoteUndoOptional", {
     # The command's arguments, each with its values as they are typed. A flag has no values.
     # Without any argument, the change cannot be undone.
-    "arguments": dict[str, list[str]],
+    "arguments": NotRequired[dict[str, list[str]]],
     # The arguments of this job that the other job needs too.
-    "keep": list[str],
+    "keep": NotRequired[list[str]],
     # A later stage makes the change. The note counts once such a stage starts on the node.
-    "planned": bool,
+    "planned": NotRequired[bool],
     # A remark for the operator, or the reason why the change cannot be undone.
-    "text": str,
-}, total=False)
-class ResultNoteUndo(_ResultNoteUndoRequired, _ResultNoteUndoOptional): ...
+    "text": NotRequired[str],
+})
 
 ResultNote = (
     ResultNotePartial
@@ -1117,86 +1075,77 @@ OutcomeStatus = Literal[
 ]
 
 # The JSON document that a successful run returns.
-_OutcomeRequired = TypedDict("_OutcomeRequired", {
+Outcome = TypedDict("Outcome", {
     "status": OutcomeStatus,
+    "notes": NotRequired[list[ResultNote]],
+    "summary": NotRequired[str],
 })
-_OutcomeOptional = TypedDict("_OutcomeOptional", {
-    "notes": list[ResultNote],
-    "summary": str,
-}, total=False)
-class Outcome(_OutcomeRequired, _OutcomeOptional): ...
 
 # The context that `plan` receives.
-_PlanContextRequired = TypedDict("_PlanContextRequired", {
+PlanContext = TypedDict("PlanContext", {
     # The cluster's name. It is empty in the first call of `plan`, which checks the arguments
     # before the ring is read. A failure of that call is reported as a usage error.
     "cluster": str,
     # The command's arguments by name.
     "arguments": dict[str, Any],
-})
-_PlanContextOptional = TypedDict("_PlanContextOptional", {
     # The plan is for the checks of a dry run, so it may begin with stages that a job lacks.
     # Only a command with `dry-run-stages` gets this further call.
-    "dry-run": bool,
+    "dry-run": NotRequired[bool],
     # The keys of the new hosts that were not in the ring when the job was created.
-    "new-hosts": list[str],
+    "new-hosts": NotRequired[list[str]],
     # Every node of the cluster, followed by the new hosts. Empty before the ring is read.
-    "nodes": list[NodeFacts],
+    "nodes": NotRequired[list[NodeFacts]],
     # The `replication` map of each keyspace that has replicas, with the short name of its
     # class.
-    "replication": dict[str, dict[str, str]],
+    "replication": NotRequired[dict[str, dict[str, str]]],
     # The keys of the job's targets.
-    "targets": list[str],
-}, total=False)
-class PlanContext(_PlanContextRequired, _PlanContextOptional): ...
+    "targets": NotRequired[list[str]],
+})
 
 # The change of the ring that each run of a stage makes. The host starts one run at a time,
 # in the order of `select.keys`, and only while its rule for topology changes holds.
-_RingChangeRequired = TypedDict("_RingChangeRequired", {
+RingChange = TypedDict("RingChange", {
     # The kind of change.
     "kind": ChangeKind,
-})
-_RingChangeOptional = TypedDict("_RingChangeOptional", {
     # Keyspaces that may lose the ranges of which no live replica is left.
-    "accept-loss": list[str],
+    "accept-loss": NotRequired[list[str]],
     # The change may add or remove a rack, although that moves a replica of every range.
-    "allow-rack-change": bool,
+    "allow-rack-change": NotRequired[bool],
     # The keys of other dead nodes, which do not block the change. Not for `join` and `leave`.
-    "also-dead": list[str],
+    "also-dead": NotRequired[list[str]],
     # The key of the dead node that is replaced or removed.
-    "dead": str | None,
+    "dead": NotRequired[str | None],
     # The host reports a stall after this many milliseconds without a streamed byte. If absent,
     # after 30 minutes.
-    "stall-ms": int | None,
+    "stall-ms": NotRequired[int | None],
     # The stage's joins add whole data centers, or its leaves remove them. Only system keyspaces
     # may have replicas in a data center that is removed.
-    "whole-data-center": bool,
-}, total=False)
-class RingChange(_RingChangeRequired, _RingChangeOptional): ...
+    "whole-data-center": NotRequired[bool],
+})
 
 # A filter that selects the targets that meet all given criteria when the stage begins. Only
 # `failed-of` selects a target that failed in an earlier stage. A target that the operator
 # has skipped is never selected.
 Select = TypedDict("Select", {
     # The nodes of this data center.
-    "data-center": str | None,
+    "data-center": NotRequired[str | None],
     # The nodes that were done in this earlier stage, and not skipped.
-    "done-of": str | None,
+    "done-of": NotRequired[str | None],
     # The nodes that failed in this earlier stage.
-    "failed-of": str | None,
+    "failed-of": NotRequired[str | None],
     # The maximum number of nodes to select. Nodes that are up come first.
-    "first": int | None,
+    "first": NotRequired[int | None],
     # The nodes with these keys.
-    "keys": list[str] | None,
+    "keys": NotRequired[list[str] | None],
     # The nodes of this rack.
-    "rack": str | None,
+    "rack": NotRequired[str | None],
     # The nodes that this earlier stage didn't select.
-    "rest-of": str | None,
+    "rest-of": NotRequired[str | None],
     # The nodes in this state: `UN`.
-    "state": str | None,
+    "state": NotRequired[str | None],
     # The nodes of this release (`4.1.9`) or line (`4.1`).
-    "version": str | None,
-}, total=False)
+    "version": NotRequired[str | None],
+})
 
 # The kinds of `Streams`.
 StreamKind = Literal[
@@ -1208,111 +1157,105 @@ StreamKind = Literal[
 
 # The streams that each run of a stage starts. The host shows their bytes, and reports a
 # stall.
-_StreamsRequired = TypedDict("_StreamsRequired", {
+Streams = TypedDict("Streams", {
     # The kind of streams.
     "kind": StreamKind,
-})
-_StreamsOptional = TypedDict("_StreamsOptional", {
     # The host reports a stall after this many milliseconds without a streamed byte. If absent,
     # after 30 minutes.
-    "stall-ms": int | None,
-}, total=False)
-class Streams(_StreamsRequired, _StreamsOptional): ...
+    "stall-ms": NotRequired[int | None],
+})
 
 # One pass over nodes. A stage begins when the one before it has ended on all its nodes.
-_StageRequired = TypedDict("_StageRequired", {
+Stage = TypedDict("Stage", {
     # The stage's name. It is passed to `run`, and is part of every action's id.
     "name": str,
-})
-_StageOptional = TypedDict("_StageOptional", {
     # With a `change` that removes a dead node: keyspaces that may be left with fewer nodes than
     # their replication factor. The operator must name each with `--accept-fewer-replicas`.
-    "accept-fewer-replicas": list[str],
+    "accept-fewer-replicas": NotRequired[list[str]],
     # The policy after a node has failed.
-    "after-failure": AfterFailure,
+    "after-failure": NotRequired[AfterFailure],
     # With `once` and the impact `none`: if the chosen node fails, up to two others are tried.
-    "again-elsewhere": bool,
+    "again-elsewhere": NotRequired[bool],
     # In `repairs.remaining`, a node's work is every range that it holds, not only its primary
     # ranges.
-    "all-ranges": bool,
+    "all-ranges": NotRequired[bool],
     # With the impact `load` or `down`: each run changes the ring in this way.
-    "change": RingChange | None,
+    "change": NotRequired[RingChange | None],
     # With the impact `none`: runs take turns by `replicas.claim`, and the job needs the lease.
-    "claims": bool,
+    "claims": NotRequired[bool],
     # With the impact `none` and the same value in the manifest: the stage starts the first node
     # of a cluster, or stops all nodes for good.
-    "cluster-change": ClusterChange | None,
+    "cluster-change": NotRequired[ClusterChange | None],
     # Gates in addition to the manifest's. A stage with the impact `none` has no gates of either
     # kind.
-    "gates": list[str],
+    "gates": NotRequired[list[str]],
     # The state that a job leaves if it ends in or right after this stage, and how to undo that.
-    "if-stopped": str | None,
+    "if-stopped": NotRequired[str | None],
     # Overrides the manifest's impact. It may be lower only if `lighter-stages` names this
     # stage.
-    "impact": Impact | None,
+    "impact": NotRequired[Impact | None],
     # With the impact `load`: the node serves throughout, so the guard does not count it as out.
     # The strategy and the gates still apply. The manifest's `lighter-stages` must name the
     # stage.
-    "keeps-serving": bool,
+    "keeps-serving": NotRequired[bool],
     # The maximum number of nodes at a time, even if the operator allows more.
-    "max-concurrency": int | None,
+    "max-concurrency": NotRequired[int | None],
     # The job cannot succeed without a node of this stage, so the host does not advise to go on
     # without one. The operator can still skip it.
-    "needs-all-nodes": bool,
+    "needs-all-nodes": NotRequired[bool],
     # The stage calls `machines`, so a job without a provider is refused.
-    "needs-provider": bool,
+    "needs-provider": NotRequired[bool],
     # With the impact `load` or `down`: no run starts while a node joins, leaves or moves.
-    "needs-stable-ring": bool,
+    "needs-stable-ring": NotRequired[bool],
     # Machines that the job needs. The host adds a new host without an address for each, in this
     # order, and calls `plan` again. That second plan asks for none.
-    "new-machines": list[NewMachine],
+    "new-machines": NotRequired[list[NewMachine]],
     # A description of the stage's irreversible effect. The job stops before the stage until the
     # operator passes `--yes-through`.
-    "no-way-back": str | None,
+    "no-way-back": NotRequired[str | None],
     # Notes on the job's result that the plan already knows, such as that it is partial.
-    "notes": list[ResultNote],
+    "notes": NotRequired[list[ResultNote]],
     # Only one of the selected nodes takes part: one that is up, if any is.
-    "once": bool,
+    "once": NotRequired[bool],
     # The job stops before the stage with this text, until `quorate continue`.
-    "pause": str | None,
+    "pause": NotRequired[str | None],
     # With `keeps_serving`: the stage only reads the node's data, so it needs no lease. Nodes
     # are observed only if there is a gate, and a failure stops the stage only with
     # `--max-failures`.
-    "read-only": bool,
+    "read-only": NotRequired[bool],
     # Leaves out the racks that cannot get a range of the nodes that later stages take out of
     # the ring. In doubt, no node is left out.
-    "receivers-only": bool,
+    "receivers-only": NotRequired[bool],
     # The topology is read again before the nodes are selected.
-    "refresh": bool,
+    "refresh": NotRequired[bool],
     # The stage removes old backups, so the job cannot be undone. The job's own backup counts as
     # soon as only such stages are left, even if they fail.
-    "removes-backups": bool,
+    "removes-backups": NotRequired[bool],
     # A run may leave its node without a part of its data. If the host ends such a run, the node
     # stays out as after the code `STAYS_OUT`.
-    "risks-data": bool,
+    "risks-data": NotRequired[bool],
     # The targets that take part.
-    "select": Select,
+    "select": NotRequired[Select],
     # The minimum time between the end of the previous stage and this one, in milliseconds.
-    "soak-ms": int,
+    "soak-ms": NotRequired[int],
     # `one`, `topology`, `quorum` or `all`. The default is the operator's strategy, then the
     # manifest's.
-    "strategy": str | None,
+    "strategy": NotRequired[str | None],
     # Without `change`: each run starts these streams, and the host monitors them.
-    "streams": Streams | None,
+    "streams": NotRequired[Streams | None],
     # A one-line description for `quorate plan`.
-    "summary": str,
+    "summary": NotRequired[str],
     # Each run sends or fetches its node's data.
-    "transfer": DataTransfer | None,
+    "transfer": NotRequired[DataTransfer | None],
     # Nodes may have closed CQL ports in this stage, and count as healthy without them.
-    "without-clients": bool,
-}, total=False)
-class Stage(_StageRequired, _StageOptional): ...
+    "without-clients": NotRequired[bool],
+})
 
 # The result of `plan`.
 PlanDocument = TypedDict("PlanDocument", {
     # The stages in order. An empty list means one stage named `main` over all targets.
-    "stages": list[Stage],
-}, total=False)
+    "stages": NotRequired[list[Stage]],
+})
 
 # The result of `propose`. Nodes that are in no group are not started.
 Proposal = TypedDict("Proposal", {
@@ -1336,33 +1279,30 @@ Range = TypedDict("Range", {
 RemainingRanges = TypedDict("RemainingRanges", {
     # The node's work: its primary ranges at the start of the stage, as far as it still holds
     # them, and ranges that it has taken over from other nodes of the stage.
-    "ranges": list[Range],
+    "ranges": NotRequired[list[Range]],
     # Keys of the nodes of the stage that would repair stranded ranges if they ran again.
-    "retry": list[str],
+    "retry": NotRequired[list[str]],
     # The work of other unfinished nodes, as far as its replicas are those of one of `ranges`.
-    "shared": list[Range],
+    "shared": NotRequired[list[Range]],
     # Ranges that have moved, and that no unfinished node of the stage holds.
-    "stranded": list[Range],
-}, total=False)
+    "stranded": NotRequired[list[Range]],
+})
 
 # The repair that a run wants. A journalled repair counts if it did at least as much.
-_RepairQueryRequired = TypedDict("_RepairQueryRequired", {
+RepairQuery = TypedDict("RepairQuery", {
     # The keyspace.
     "keyspace": str,
-})
-_RepairQueryOptional = TypedDict("_RepairQueryOptional", {
     # Only the replicas in this data center matter, and they divide the ring among themselves.
-    "data-center": str | None,
+    "data-center": NotRequired[str | None],
     # Incremental repairs count too.
-    "incremental": bool,
+    "incremental": NotRequired[bool],
     # Asks for `RemainingRanges.shared` too.
-    "shared": bool,
+    "shared": NotRequired[bool],
     # A repair counts only if it began at this time or later, in milliseconds since 1970.
-    "since-ms": int,
+    "since-ms": NotRequired[int],
     # A repair counts only if it included all of these tables; without any, every table.
-    "tables": list[str],
-}, total=False)
-class RepairQuery(_RepairQueryRequired, _RepairQueryOptional): ...
+    "tables": NotRequired[list[str]],
+})
 
 # The tokens after `start`, up to and including `end`. It may wrap around the ring.
 TokenSpan = TypedDict("TokenSpan", {
@@ -1373,39 +1313,33 @@ TokenSpan = TypedDict("TokenSpan", {
 })
 
 # One repair for which Cassandra has reported success.
-_RepairedRangesRequired = TypedDict("_RepairedRangesRequired", {
+RepairedRanges = TypedDict("RepairedRanges", {
     # The keyspace.
     "keyspace": str,
     # The start of the repair, in milliseconds since 1970.
     "began-ms": int,
     # The tokens.
     "ranges": list[TokenSpan],
-})
-_RepairedRangesOptional = TypedDict("_RepairedRangesOptional", {
     # The only data center whose replicas took part; `None` if all replicas did.
-    "data-center": str | None,
+    "data-center": NotRequired[str | None],
     # The tables that were left out on purpose.
-    "excluded-tables": list[str],
+    "excluded-tables": NotRequired[list[str]],
     # Only data that was not marked as repaired took part.
-    "incremental": bool,
+    "incremental": NotRequired[bool],
     # The tables; empty for every table that existed at `began_ms`.
-    "tables": list[str],
-}, total=False)
-class RepairedRanges(_RepairedRangesRequired, _RepairedRangesOptional): ...
+    "tables": NotRequired[list[str]],
+})
 
 # The ring as the job knows it.
-_RingStateRequired = TypedDict("_RingStateRequired", {
+RingState = TypedDict("RingState", {
     # Changes when tokens, members or keyspaces change.
     "id": str,
-})
-_RingStateOptional = TypedDict("_RingStateOptional", {
     # The current node is no longer in the ring.
-    "has-left": bool,
-}, total=False)
-class RingState(_RingStateRequired, _RingStateOptional): ...
+    "has-left": NotRequired[bool],
+})
 
 # The context that `run` receives with the node.
-_RunContextRequired = TypedDict("_RunContextRequired", {
+RunContext = TypedDict("RunContext", {
     # The job's id.
     "job": str,
     # The stage's name.
@@ -1416,28 +1350,25 @@ _RunContextRequired = TypedDict("_RunContextRequired", {
     "cluster": str,
     # The command's arguments by name. An argument with neither a value nor a default is absent.
     "arguments": dict[str, Any],
-})
-_RunContextOptional = TypedDict("_RunContextOptional", {
     # When the job was created, in milliseconds since 1970.
-    "created-ms": int,
+    "created-ms": NotRequired[int],
     # Present if the command runs as a health check of another job.
-    "health-check": HealthCheckContext | None,
+    "health-check": NotRequired[HealthCheckContext | None],
     # The number of the job's targets that take no part in this stage, because `select` excludes
     # them, the operator has skipped them earlier, or they have left the ring.
-    "left-out": int,
+    "left-out": NotRequired[int],
     # The keys of the new hosts that were not in the ring when the job was created.
-    "new-hosts": list[str],
+    "new-hosts": NotRequired[list[str]],
     # The number of the targets in this stage.
-    "target-count": int,
+    "target-count": NotRequired[int],
     # The node's position among the targets in this stage, from 0. Runs can divide work by it.
-    "target-index": int,
+    "target-index": NotRequired[int],
     # The keys of all targets of the job, in a stage with `once`. In other stages each node
     # would hold a copy, so their runs call `results.targets` if they need one.
-    "targets": list[str] | None,
+    "targets": NotRequired[list[str] | None],
     # The time limit for one node in milliseconds, if the operator set one.
-    "timeout-ms": int | None,
-}, total=False)
-class RunContext(_RunContextRequired, _RunContextOptional): ...
+    "timeout-ms": NotRequired[int | None],
+})
 
 # A fact about the nodes that costs a query, and is therefore read only on request.
 StrategyFact = Literal[
@@ -1448,29 +1379,26 @@ StrategyFact = Literal[
 ]
 
 # A strategy's description of itself, returned by `describe`.
-_StrategyManifestRequired = TypedDict("_StrategyManifestRequired", {
+StrategyManifest = TypedDict("StrategyManifest", {
     # The strategy's name, as typed: letters, digits, dashes and underscores.
     "name": str,
     # The component's own version.
     "version": str,
     # One line for `--help`.
     "summary": str,
-})
-_StrategyManifestOptional = TypedDict("_StrategyManifestOptional", {
     # Arguments that the strategy takes, in the order in which `--help` shows them.
-    "arguments": list[Argument],
+    "arguments": NotRequired[list[Argument]],
     # If `true`, `propose` is called again whenever a node is confirmed. Otherwise it is called
     # again only when the topology changes.
-    "dynamic": bool,
+    "dynamic": NotRequired[bool],
     # The oldest host version that the component runs on.
-    "minimum-host": str | None,
+    "minimum-host": NotRequired[str | None],
     # The facts that the host has to read for this strategy, once, when a job is created.
-    "needs": list[StrategyFact],
-}, total=False)
-class StrategyManifest(_StrategyManifestRequired, _StrategyManifestOptional): ...
+    "needs": NotRequired[list[StrategyFact]],
+})
 
 # A target of the job.
-_StrategyNodeRequired = TypedDict("_StrategyNodeRequired", {
+StrategyNode = TypedDict("StrategyNode", {
     # The number that identifies the node in a proposal.
     "id": int,
     # The node's identifier within the job. It never changes during the job.
@@ -1484,22 +1412,19 @@ _StrategyNodeRequired = TypedDict("_StrategyNodeRequired", {
     # The node's phase in the job: `waiting`, `running`, `confirming`, `done`, `skipped` or
     # `failed`. A newer host may add phases.
     "phase": str,
-})
-_StrategyNodeOptional = TypedDict("_StrategyNodeOptional", {
     # The size of the node's data when the job was created, if `nodetool status` showed it.
     # Needs `StrategyFact.Load`.
-    "load-bytes": int | None,
+    "load-bytes": NotRequired[int | None],
     # The duration of the command's last run on this node in milliseconds, if it is known.
-    "past-duration-ms": int | None,
+    "past-duration-ms": NotRequired[int | None],
     # `true` if the node was a seed when the job was created. Needs `StrategyFact.Seeds`.
-    "seed": bool | None,
+    "seed": NotRequired[bool | None],
     # The number of additional nodes that may go out in this node's tightest replica set. Absent
     # if no replica set imposes a limit.
-    "slack": int | None,
+    "slack": NotRequired[int | None],
     # Cassandra's release when the topology was last read, if it is known: `5.0.4`.
-    "version": str | None,
-}, total=False)
-class StrategyNode(_StrategyNodeRequired, _StrategyNodeOptional): ...
+    "version": NotRequired[str | None],
+})
 
 # The input of `propose`. A strategy has no other information.
 StrategyView = TypedDict("StrategyView", {
@@ -1521,19 +1446,16 @@ Topology = TypedDict("Topology", {
 })
 
 # The value of an argument of the kind `upload`, which is typed as `LOCAL` or `LOCAL:REST`.
-_UploadRequired = TypedDict("_UploadRequired", {
+Upload = TypedDict("Upload", {
     # The local file's name, without its directory.
     "name": str,
     # SHA-256 of the file when the job was created. `put` identifies the file by this digest.
     "sha256": str,
     # The size in bytes.
     "size": int,
-})
-_UploadOptional = TypedDict("_UploadOptional", {
     # The text after the first colon. The command defines its meaning.
-    "rest": str | None,
-}, total=False)
-class Upload(_UploadRequired, _UploadOptional): ...
+    "rest": NotRequired[str | None],
+})
 
 # The result of a successful wait.
 WaitResult = TypedDict("WaitResult", {
@@ -1546,16 +1468,16 @@ WaitResult = TypedDict("WaitResult", {
 # The options for writing a file. A replaced file keeps its owner and its group.
 WriteOptions = TypedDict("WriteOptions", {
     # The path at which the old file is saved first, with its owner and mode.
-    "backup": str | None,
+    "backup": NotRequired[str | None],
     # Writes nothing. The call returns the facts that the file would have, or the reason why it
     # cannot be written.
-    "dry-run": bool,
+    "dry-run": NotRequired[bool],
     # Permission bits in octal. The default is the mode of the replaced file, then that of a
     # copy's source, then `600`.
-    "mode": str | None,
+    "mode": NotRequired[str | None],
     # For `put`: each `{{NAME}}` becomes the node's value of `--hosts-variables`.
-    "render": bool,
+    "render": NotRequired[bool],
     # SHA-256 of the file to replace. If absent, the file must not exist. A mismatch is the
     # error `changed`, unless the file already has the new content.
-    "replaces": str | None,
-}, total=False)
+    "replaces": NotRequired[str | None],
+})

@@ -3,8 +3,6 @@
 wit/world.wit must import `cql` for `query`, and `cql-change` for `execute`. Each is a permission.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field

@@ -1,14 +1,10 @@
 """Converts the contract's JSON objects to dataclasses."""
 
-from __future__ import annotations
-
 from dataclasses import fields
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
-def from_document(kind: type[T], document: dict[str, Any]) -> T:
+def from_document[T](kind: type[T], document: dict[str, Any]) -> T:
     """Builds a dataclass from a JSON object, and ignores members that it does not know.
 
     A field that holds dataclasses itself names their type in `metadata={"kind": TYPE}`.

@@ -3,8 +3,6 @@
 Needs `import quorate:plugin/files@0.1.0;` in wit/world.wit. The operator must grant `files`.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Protocol

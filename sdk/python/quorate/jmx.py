@@ -1,7 +1,5 @@
 """MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, and `jmx-change` to invoke."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Needs the permission `import quorate:plugin/machines@0.1.0;` in wit/world.wit.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from typing import Protocol

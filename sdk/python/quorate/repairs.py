@@ -4,8 +4,6 @@ Needs `import quorate:plugin/repairs@0.1.0;` in wit/world.wit. `add` needs the p
 `report-repairs`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Needs `import quorate:plugin/replicas@0.1.0;` in wit/world.wit, and no permission.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Values that runs hand to later stages, and the job's report: `node.results`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The part of `testing.Scripted` that answers calls to the optional interfaces."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import asdict

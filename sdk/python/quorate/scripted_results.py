@@ -1,7 +1,5 @@
 """The part of `testing.Scripted` that serves `node.results`, within the real limits."""
 
-from __future__ import annotations
-
 import json
 from abc import ABC, abstractmethod
 from typing import Any

@@ -1,7 +1,5 @@
 """The argument `--service`: the command line that stops and starts Cassandra."""
 
-from __future__ import annotations
-
 import shlex
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The input and the answer of a strategy."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the component plugin.wasm. Needs Node.js 20 or newer with npm.
+# Makes the component plugin.wasm. Needs Node.js 26 or newer with npm.
 set -eu
 cd "$(dirname "$0")"
 [ -d node_modules ] || {

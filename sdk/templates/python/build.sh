@@ -1,11 +1,11 @@
 #!/bin/sh
-# Makes the component plugin.wasm. Needs Python 3.10 or newer; what is installed stays in .build.
+# Makes the component plugin.wasm. Needs Python 3.14 or newer; what is installed stays in .build.
 set -eu
 cd "$(dirname "$0")"
 [ -x .build/bin/componentize-py ] || {
     echo "installing componentize-py into .build (first build only)" >&2
     python3 -m venv .build
-    .build/bin/pip install --quiet componentize-py==0.25.1
+    .build/bin/pip install --quiet componentize-py==0.26.0
 }
 # Modules are taken from here and from .build: what else this machine's Python has stays out.
 export VIRTUAL_ENV="$PWD/.build"
