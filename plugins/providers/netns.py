@@ -10,6 +10,7 @@ call can finish whatever a killed call left behind.
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import dataclasses
 import fcntl
 import hashlib
@@ -47,6 +48,8 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 ENVIRONMENT = {"PATH": PATH, "LC_ALL": "C"}
 EXIT_QUOTA, EXIT_TRY_AGAIN = 69, 75
 TIMEOUT_SECONDS = 120
+# The numbers of two system calls. Some builds of Python, such as conda-forge's, lack their functions.
+PIDFD_SEND_SIGNAL, PIDFD_OPEN = 424, 434
 
 # The first process of a machine: boot.sh HOSTNAME ADDRESS/PREFIX IMAGE SHARED_DIRECTORY...
 BOOT = r"""set -eu
@@ -197,6 +200,13 @@ def start_time(pid: int) -> str | None:
         return None
     boot = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
     return None if fields[0] == "Z" else f"{boot} {fields[19]}"
+
+
+def system_call(*arguments: int) -> int:
+    result: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, arguments))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
 
 
 def absolute_path(setting: str, text: str) -> Path:
@@ -417,10 +427,10 @@ class Host:
         if not machine.is_running():
             return
         with contextlib.suppress(ProcessLookupError):
-            process = os.pidfd_open(machine.pid)
+            process = system_call(PIDFD_OPEN, machine.pid, 0)
             # The pid may have been reused before the descriptor was opened.
             if machine.is_running():
-                signal.pidfd_send_signal(process, signal.SIGKILL)
+                system_call(PIDFD_SEND_SIGNAL, process, signal.SIGKILL, 0, 0)
                 if not select.select([process], [], [], TIMEOUT_SECONDS)[0]:
                     raise ProviderError(f"the processes of {machine.name} have not ended yet", EXIT_TRY_AGAIN)
 

@@ -3,9 +3,9 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import select
 import signal
 import subprocess
+import threading
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -66,11 +66,14 @@ def measure(words: Sequence[object], environment: dict[str, str], output: Path, 
             start_new_session=True,
         )
         ended_by_us = False
-        watched = os.pidfd_open(process.pid)
+        # The thread leaves the program's status and usage for `wait4`.
+        watcher = threading.Thread(target=os.waitid, args=(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT))
+        watcher.start()
         try:
             while True:
                 # Wakes at once when the program ends.
-                if _ended(watched, LOOK):
+                watcher.join(LOOK)
+                if not watcher.is_alive():
                     break
                 peak = max(peak, resident(process.pid))
                 if not ended_by_us and time.monotonic() - began > limit:
@@ -82,8 +85,6 @@ def measure(words: Sequence[object], environment: dict[str, str], output: Path, 
             # It has its own session, so it would outlive an interrupted benchmark.
             os.killpg(process.pid, signal.SIGKILL)
             raise
-        finally:
-            os.close(watched)
     process.returncode = os.waitstatus_to_exitcode(status)
     return Taken(
         seconds=seconds,
@@ -91,7 +92,3 @@ def measure(words: Sequence[object], environment: dict[str, str], output: Path, 
         peak_bytes=max(peak, usage.ru_maxrss * 1024),
         code=None if ended_by_us else process.returncode,
     )
-
-
-def _ended(watched: int, seconds: float) -> bool:
-    return bool(select.select([watched], [], [], seconds)[0])
