@@ -95,7 +95,7 @@ def in_dependency_order(definitions: dict[str, Schema]) -> dict[str, Schema]:
     return ordered
 
 
-def python_dict(name: str, fields: list[Member]) -> Iterator[str]:
+def python_dict(name: str, fields: Iterator[Member]) -> Iterator[str]:
     yield f'{name} = TypedDict("{name}", {{'
     for member in fields:
         constant = member.schema.get("const")

@@ -53,6 +53,7 @@ class Lab:
         self.cql_access = directory / "driver-login.json"
         self.tarball = directory / "cassandra.tar.gz"
         self.provider = Provider(directory, SUBNET)
+        self.provider.env["JAVA_HOME"] = str(installation.java.parent.parent)
         self.provider.settings |= {"image": str(directory / "image"), "share": str(installation.cache)}
         self.logs.mkdir(exist_ok=True)
         make_home(self.home)
@@ -81,7 +82,7 @@ class Lab:
     def environment(self, home: Path) -> dict[str, str]:
         return {
             "PATH": os.environ["PATH"],
-            "JAVA_HOME": str(self.installation.java.parent.parent),
+            "JAVA_HOME": self.provider.env["JAVA_HOME"],
             "HOME": str(self.directory),
             "USER": "root",
             "QUORATE_HOME": str(home),

@@ -24,6 +24,7 @@ class Provider:
 
     def __init__(self, home: Path, subnet: str) -> None:
         self.home = home
+        self.env = {"HOME": str(home)}
         self.directory = home / "machines"
         self.key = home / ".ssh" / "id_ed25519"
         self.settings = {"directory": str(self.directory), "subnet": subnet}
@@ -38,7 +39,7 @@ class Provider:
         request = {"protocol": 1, "tag": "ours", "data-center": "dc1", "zone": "a", **fields}
         request["settings"] = self.settings | fields.get("settings", {})
         return subprocess.run(
-            [sys.executable, *python, PROGRAM, verb], input=json.dumps(request), env={"HOME": str(self.home)},
+            [sys.executable, *python, PROGRAM, verb], input=json.dumps(request), env=self.env,
             capture_output=True, text=True, pass_fds=inherit, timeout=180, check=False,
         )
 

@@ -32,7 +32,7 @@ def openssl(directory: Path, words: str) -> None:
 class Authority:
     """A CA whose files are in a directory of its own. With a parent, it is an intermediate CA."""
 
-    def __init__(self, directory: Path, parent: "Authority | None" = None) -> None:
+    def __init__(self, directory: Path, parent: Authority | None = None) -> None:
         self.directory = directory
         self.certificate = directory / "ca.pem"
         directory.mkdir()

@@ -85,6 +85,8 @@ def build_released_package() -> None:
         run("git", "checkout", RELEASED, cwd=Path(name))
         env = {key: value for key, value in os.environ.items() if key != "RUSTUP_TOOLCHAIN"}
         env["CARGO_TARGET_DIR"] = f"{name}/target"
+        # The release names an older Rust, which rustup may not install unasked.
+        subprocess.run(["rustup", "toolchain", "install"], cwd=name, env=env, check=True)
         subprocess.run(["cargo", "xtask", "dist"], cwd=name, env=env, check=True)
         [built] = Path(name).glob("target/dist/*.deb")
         RELEASED_PACKAGE.parent.mkdir(parents=True, exist_ok=True)
