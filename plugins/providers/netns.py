@@ -48,7 +48,7 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 ENVIRONMENT = {"PATH": PATH, "LC_ALL": "C"}
 EXIT_QUOTA, EXIT_TRY_AGAIN = 69, 75
 TIMEOUT_SECONDS = 120
-# The numbers of two system calls. Some builds of Python, such as conda-forge's, lack their functions.
+# The numbers of two system calls, whose functions conda-forge's builds of Python lack.
 PIDFD_SEND_SIGNAL, PIDFD_OPEN = 424, 434
 
 # The first process of a machine: boot.sh HOSTNAME ADDRESS/PREFIX IMAGE SHARED_DIRECTORY...
