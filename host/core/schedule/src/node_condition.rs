@@ -10,6 +10,9 @@ const MAX_SILENCE_S: u64 = 3900;
 /// A directory that has been in use for longer is not taken for the stand-in of a lost disk.
 const MAX_WRONG_START_S: u64 = 3600;
 
+/// Cassandra creates the directories of its keyspaces within this time after its launch.
+const MAX_LAUNCH_S: u64 = 600;
+
 /// One reading of a node. The default says that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeCondition {
@@ -263,10 +266,11 @@ impl NodeCondition {
         };
         let follows_service =
             |it: &CompletedStart| it.age_s == run.age_s && it.downtime_s.is_some();
-        // A later directory is a copy: not every stop is logged, so the run may seem to go on.
         let has_served_briefly = starts.iter().any(follows_service)
             && (*served_age_s..served_age_s + MAX_WRONG_START_S).contains(&age_s);
-        (has_served_briefly || *served_age_s > run.age_s)
+        // A later directory is a copy: not every stop is logged, so the run may seem to go on.
+        run.age_s < age_s + MAX_LAUNCH_S
+            && (has_served_briefly || *served_age_s > run.age_s)
             && self.configured_directories().any(|it| it.oldest_age_s > Some(run.age_s))
     }
 

@@ -185,6 +185,13 @@ fn short_run_with_an_empty_directory_is_found_without_a_mark() {
         |it| (it.history.runs[0].end_age_s, it.directories[1].oldest_age_s) = (0, Some(9))
     ));
     assert!(!is_lost(|it| it.history.served_age_s = Some(DAY - 3600)));
+    // It was copied after a crash. The node has then served briefly, or has not served at all.
+    for served_age_s in [10, DAY + 300] {
+        let mut copied = node.clone();
+        (copied.history.runs[0].end_age_s, copied.directories[1].oldest_age_s) = (90, Some(100));
+        copied.history.served_age_s = Some(served_age_s);
+        assert!(copied.lost_directories(None, NOW_MS).is_empty());
+    }
     assert!(!is_lost(|it| it.history.starts[0].downtime_s = None));
     assert!(!is_lost(|it| it.directories[0].oldest_age_s = Some(DAY)));
 }
