@@ -27,88 +27,44 @@ from quorate.documents import from_document
 from quorate.mistake import in_words
 from quorate.sent import as_document, told
 
+try:
+    import wit.imports
+except ModuleNotFoundError:
+    # A project keeps its build.sh, and so may still have componentize-py 0.25.
+    _IMPORTS, _EXPORTS = "wit_world.imports", None
+else:
+    _IMPORTS, _EXPORTS = "wit.imports.quorate.plugin_v0_1", "wit.exports.quorate.plugin_v0_1"
+
+
+def _interface(name: str, package: str = _IMPORTS) -> Any:
+    """Returns the bindings of an interface, or `None` if the world lacks it."""
+    return getattr(__import__(package, fromlist=[name]), name, None)
+
+
 # A world has what its `world.wit` names, and files can't be read later: all is looked for now.
-try:
-    from wit_world.imports import cluster, flow
-except ImportError:
-    cluster = flow = None  # a strategy
-try:
-    from wit_world.imports import nodetool
-except ImportError:
-    nodetool = None
-try:
-    from wit_world.imports import shell
-except ImportError:
-    shell = None
-try:
-    from wit_world.imports import script
-except ImportError:
-    script = None
-try:
-    from wit_world.imports import files
-except ImportError:
-    files = None
-try:
-    from wit_world.imports import replicas
-except ImportError:
-    replicas = None
-try:
-    from wit_world.imports import repairs
-except ImportError:
-    repairs = None
-try:
-    from wit_world.imports import backups
-except ImportError:
-    backups = None
-try:
-    from wit_world.imports import tunables
-except ImportError:
-    tunables = None
-try:
-    from wit_world.imports import peer_files
-except ImportError:
-    peer_files = None
-try:
-    from wit_world.imports import peer_script
-except ImportError:
-    peer_script = None
-try:
-    from wit_world.imports import cql
-except ImportError:
-    cql = None
-try:
-    from wit_world.imports import cql_change
-except ImportError:
-    cql_change = None
-try:
-    from wit_world.imports import jmx
-except ImportError:
-    jmx = None
-try:
-    from wit_world.imports import jmx_change
-except ImportError:
-    jmx_change = None
-try:
-    from wit_world.imports import machines
-except ImportError:
-    machines = None
-try:
-    from wit_world.imports import service
-except ImportError:
-    service = None
-try:
-    from wit_world.imports import settings
-except ImportError:
-    settings = None
-try:
-    from wit_world.imports import settings_change
-except ImportError:
-    settings_change = None
-try:
-    from wit_world.imports import results
-except ImportError:
-    results = None
-from wit_world.imports import log, types
+log = _interface("log")
+types = _interface("types")
+cluster = _interface("cluster")
+flow = _interface("flow")
+nodetool = _interface("nodetool")
+shell = _interface("shell")
+script = _interface("script")
+files = _interface("files")
+replicas = _interface("replicas")
+repairs = _interface("repairs")
+backups = _interface("backups")
+tunables = _interface("tunables")
+peer_files = _interface("peer_files")
+peer_script = _interface("peer_script")
+cql = _interface("cql")
+cql_change = _interface("cql_change")
+jmx = _interface("jmx")
+jmx_change = _interface("jmx_change")
+machines = _interface("machines")
+service = _interface("service")
+settings = _interface("settings")
+settings_change = _interface("settings_change")
+results = _interface("results")
 
 
 def _sleep(_: float) -> None:
@@ -435,3 +391,9 @@ class StrategyPlugin:
             }
 
         return _answer(proposed)
+
+
+if _EXPORTS:
+    for _name, _guest in (("command_plugin", CommandPlugin), ("strategy_plugin", StrategyPlugin)):
+        if _export := _interface(_name, _EXPORTS):
+            _export.guest(_guest)

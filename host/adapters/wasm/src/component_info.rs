@@ -1,7 +1,7 @@
 //! Reads a component's kind and capabilities before any of its code is compiled or run.
 use crate::{Capability, import_capabilities::CheckedImports};
 use quorate_ports::ComponentKind;
-use wasmparser::{BinaryReaderError, Encoding, Parser, Payload};
+use wasmparser::{BinaryReaderError, ComponentTypeRef, Encoding, Parser, Payload, TypeBounds};
 
 /// The facts that follow from a component's imports and exports.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,10 @@ impl<'a> ExternalNames<'a> {
                 Payload::End(_) => depth -= 1,
                 Payload::ComponentImportSection(section) if depth == 1 => {
                     for import in section {
-                        names.imports.push(import.map_err(fault)?.name.name);
+                        let import = import.map_err(fault)?;
+                        if !matches!(import.ty, ComponentTypeRef::Type(TypeBounds::Eq(_))) {
+                            names.imports.push(import.name.name);
+                        }
                     }
                 }
                 Payload::ComponentExportSection(section) if depth == 1 => {

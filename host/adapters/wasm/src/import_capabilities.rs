@@ -2,7 +2,10 @@
 use crate::guest_error::printable;
 use quorate_ports::ComponentKind;
 use std::fmt;
-use wasmtime::{Engine, component::Component};
+use wasmtime::{
+    Engine,
+    component::{Component, types::ComponentItem},
+};
 
 /// The version of `quorate:plugin` that this host serves. All of 0.1 is supported, because existing
 /// interfaces never change and new ones are only added.
@@ -11,6 +14,8 @@ const PACKAGE: &str = "quorate:plugin";
 /// The WASI 0.2 packages that are stubbed here. Standard libraries import them even if unused.
 const STUBBED_WASI_PACKAGES: [&str; 6] =
     ["wasi:cli", "wasi:clocks", "wasi:filesystem", "wasi:io", "wasi:random", "wasi:sockets"];
+/// An import of every component that componentize-py builds. It has only types: nothing is linked.
+const PYTHON_BUILD_TYPES: &str = "componentize-py:init/types";
 
 /// A permission beyond what every command has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -149,11 +154,13 @@ impl CheckedImports {
     ) -> Result<Self, String> {
         let ty = component.component_type();
         let exports: Vec<&str> = ty.exports(engine).map(|(name, _)| name).collect();
-        let imports: Vec<&str> = ty.imports(engine).map(|(name, _)| name).collect();
+        let imports = ty.imports(engine).filter(|(_, it)| !matches!(it.ty, ComponentItem::Type(_)));
+        let imports: Vec<&str> = imports.map(|(name, _)| name).collect();
         Self::from_names(kind, &exports, &imports)
     }
 
-    /// Like [`Self::from_component`], from the names of exports and imports.
+    /// Like [`Self::from_component`], from the names of exports and imports. An imported type gives
+    /// access to nothing, and is left out.
     pub(crate) fn from_names(
         kind: ComponentKind,
         exports: &[&str],
@@ -231,7 +238,8 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
     for &import in imports {
         let (name, version) = import.split_once('@').unwrap_or((import, ""));
         let (package, interface) = name.split_once('/').unwrap_or((name, ""));
-        if STUBBED_WASI_PACKAGES.contains(&package) && version.starts_with("0.2.") {
+        let is_stubbed = STUBBED_WASI_PACKAGES.contains(&package) && version.starts_with("0.2.");
+        if is_stubbed || import == PYTHON_BUILD_TYPES {
             continue;
         }
         if package != PACKAGE {

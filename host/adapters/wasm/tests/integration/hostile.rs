@@ -318,6 +318,13 @@ async fn rejects_invalid_describe() {
 }
 
 #[tokio::test]
+async fn imported_types_need_no_permission() {
+    let bytes = hostile("imports_types");
+    assert_eq!(inspect(&bytes).unwrap().capabilities, []);
+    engine(limits()).load_strategy("imports-types", bytes).await.unwrap();
+}
+
+#[tokio::test]
 async fn unsupported_imports_are_rejected_by_name() {
     let engine = engine(limits());
     for (name, what) in [

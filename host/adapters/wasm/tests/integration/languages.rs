@@ -233,6 +233,16 @@ async fn python() {
     check("python").await;
 }
 
+/// An update of the SDK leaves a project its tools, whose bindings have other names.
+#[tokio::test]
+#[ignore = "builds with the tools of the language"]
+async fn python_with_the_released_tools() {
+    let home = tempfile::tempdir().unwrap();
+    create_project(home.path(), "python", "command", "hello-restart");
+    replace_in(&home.path().join("build.sh"), "componentize-py==0.26.0", "componentize-py==0.25.1");
+    check_command("python", &build_command(home.path(), "python").await, &case_table()).await;
+}
+
 #[tokio::test]
 #[ignore = "builds with the tools of the language"]
 async fn javascript() {
