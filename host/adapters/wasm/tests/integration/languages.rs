@@ -411,6 +411,8 @@ async fn measure_cost_per_language() {
             let mut guest = run(&host);
             while host.waiting.load(Ordering::SeqCst) == 0 {
                 assert!(polled_once(&mut guest).await, "{language} ended");
+                // Tokio's channels stay pending for a task that has used up its turn.
+                tokio::task::yield_now().await;
             }
             waiting.push(guest);
             before = if before == 0 { resident_bytes() } else { before };
