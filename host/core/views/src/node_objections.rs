@@ -73,7 +73,7 @@ pub fn objection_text(objection: &Objection, now: u64) -> String {
         }
         Objection::DowntimeUnknown(why, limit) => format!(
             "cannot tell how long it has been down: {why}. Do not start Cassandra there if that \
-             is longer than {}",
+             is longer than {}, or deleted rows can come back",
             downtime_limit_text(limit)
         ),
     }
