@@ -22,6 +22,12 @@ impl Trial {
         });
         let is_in_a_step =
             self.held.is_some() || self.running().any(|it| it.text.contains("reconnecting"));
+        // The start at the end of a boot that takes days would be nobody's order.
+        let steps = sim.steps();
+        let is_rebooting = |node: usize| {
+            let last = steps.iter().rfind(|(on, _)| *on == node);
+            sim.phase(node) == ProcessPhase::Down && last.is_some_and(|(_, step)| step == "reboot")
+        };
         match event {
             Event::Kill => !is_down,
             Event::Boot => is_down && sim.is_service_enabled(node),
@@ -36,7 +42,9 @@ impl Trial {
             Event::Truncate => live_nodes(sim) == sim.ring(),
             // The clock of a running job, and the times in a store, cannot be moved.
             Event::HoursPass => !is_in_a_step,
-            Event::DaysPass => !is_in_a_step && !has_saved_rows,
+            Event::DaysPass => {
+                !is_in_a_step && !has_saved_rows && !sim.ring().into_iter().any(is_rebooting)
+            }
         }
     }
 
@@ -95,7 +103,10 @@ impl Trial {
         self.judge.note_event(matches!(event, Event::SwapDisk | Event::Truncate));
         if was_live && !sim.is_live(node) {
             let peers = live_nodes(sim);
-            wait(sim, |sim| peers.iter().all(|it| sim.observed_up(*it, node) != Some(true))).await;
+            let is_noticed =
+                |sim: &Sim| peers.iter().all(|it| sim.observed_up(*it, node) != Some(true));
+            // A job may start it again before any peer has noticed.
+            wait(sim, |sim| is_noticed(sim) || sim.is_live(node)).await;
             if self.is_busy() {
                 sleep(NOTICE_TIME).await;
             }

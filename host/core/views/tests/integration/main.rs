@@ -6,6 +6,7 @@ mod doctor;
 mod end_advice;
 mod events;
 mod folded_output;
+mod objections;
 mod overviews;
 mod partial_results;
 mod progress;
