@@ -316,9 +316,12 @@ pub(crate) fn confirmation_text(view: &JobView, run: &NodeRun, now: u64) -> Stri
 
 /// Returns why a node waits according to the journal: a stop, a pause, or whatever held it last.
 pub(crate) fn hold_reason(view: &JobView, run: &NodeRun) -> Option<HoldReason> {
-    let paused = || view.job.paused().map(|it| HoldReason::Paused(it.by.clone()));
     let stops = view.job.stopping().cloned().map(HoldReason::Stopping);
-    stops.or_else(paused).or_else(|| run.held.clone())
+    stops.or_else(|| pause_reason(view)).or_else(|| run.held.clone())
+}
+
+fn pause_reason(view: &JobView) -> Option<HoldReason> {
+    view.job.paused().map(|pause| HoldReason::Paused(pause.by.clone()))
 }
 
 fn wait_text(view: &JobView, reason: &HoldReason) -> String {
@@ -364,8 +367,7 @@ pub fn waiting_lines(view: &JobView, holds: &[(NodeId, HoldReason)], now: u64) -
         }
     }
     // Between two stages, no node waits.
-    if let Some(pause) = view.job.paused().filter(|_| lines.is_empty()) {
-        let reason = HoldReason::Paused(pause.by.clone());
+    if let Some(reason) = pause_reason(view).filter(|_| lines.is_empty()) {
         lines.push(format!("{} {}", clock_time(now), wait_text(view, &reason)));
     }
     lines
