@@ -11,6 +11,9 @@ use quorate_sdk::{
 use serde_json::{Map, json};
 
 /// Refuses a purge by rules during a restore, since the newest backups may then lack rows.
+///
+/// One node is enough. A merge that advises a `TRUNCATE` leaves a mark on every node, and no backup
+/// becomes complete while any node has the mark of a roll-back.
 pub(crate) fn check_restores<H: Host + Script + Files + Backups>(
     store: &Store<'_, H>,
     purge: &Purge<'_>,
