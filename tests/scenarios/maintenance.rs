@@ -71,6 +71,26 @@ async fn continued_job_does_not_start_a_node_marked_meanwhile() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refill_warns_of_a_mark_and_ends_no_newer_one() {
+    let env = installed().await;
+    let scrub = "scrub --table shop.orders --mode delete --all-sstables --segments 1 --node";
+    let go_on = |job: String| format!("continue {job} --yes-through delete");
+    env.expect_line("node-stop --node @1 --reason fan", 0, "in maintenance").await;
+    let asking = env.expect_line(&format!("{scrub} @1"), 4, "takes the node over").await;
+    let job = asking.assert_stdout("(fan, by operator").job_id();
+    env.expect_cli(&go_on(job), 0, "its maintenance has ended").await;
+
+    env.kill_node(2).await;
+    let job = env.expect_line(&format!("{scrub} @2"), 4, "--yes-through delete").await.job_id();
+    env.expect_line("node-stop --node @2", 0, "in maintenance").await;
+    let continued = env.expect_cli(&go_on(job), 0, "run `quorate node start @2").await;
+    continued.assert_stdout("takes the node over");
+    env.expect_line("node-stop --node @1", 3, "@2 is in maintenance").await;
+    env.expect_line("node-start --node @2", 0, "its maintenance has ended").await;
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn start_refuses_blocked_old_and_empty_nodes() {
     let env = installed().await;
     let (old, blocked) = (env.sim.address(1), env.sim.address(2));

@@ -11,7 +11,7 @@ use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{MarkError, MarkStore};
 use quorate_schedule::MaintenanceMark;
 use quorate_spec::{CommandRoles, Spec};
-use quorate_views::maintenance_line;
+use quorate_views::{maintenance_line, takeover_line};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -62,6 +62,7 @@ pub(crate) async fn note_stopped(
 pub(crate) struct MarkedNodes {
     /// A description of each mark, with the command that ends it.
     lines: BTreeMap<NodeId, String>,
+    marks: BTreeMap<NodeId, MaintenanceMark>,
     /// The reason why the marks are unknown.
     error: Option<MarkError>,
     /// `--accept-missing-leases`.
@@ -87,10 +88,11 @@ impl MarkedNodes {
         }
         match read_marks(logins, spec.login.lease_dir.as_deref(), topology, hosts).await {
             Ok(marks) => {
-                let line = |(node, mark): (NodeId, MaintenanceMark)| {
-                    (node, maintenance_line(&hosts[node.index()].key.0, &mark, now))
+                let line = |(node, mark): (&NodeId, &MaintenanceMark)| {
+                    (*node, maintenance_line(&hosts[node.index()].key.0, mark, now))
                 };
-                found.lines = marks.into_iter().map(line).collect();
+                found.lines = marks.iter().map(line).collect();
+                found.marks = marks;
             }
             Err(why) => found.error = Some(why),
         }
@@ -110,7 +112,11 @@ impl MarkedNodes {
         let JobDefinition { policy, topology, targets, hosts, .. } = job;
         let binds = |node: &NodeId| !job.overrides_mark_of(*node);
         let marked = BTreeSet::from_iter(self.lines.keys().copied().filter(binds));
-        let lines = marked.iter().map(|node| self.lines[node].clone());
+        let lines = self.marks.iter().filter_map(|(node, mark)| match binds(node) {
+            true => Some(self.lines[node].clone()),
+            false if job.manages_marks() => None,
+            false => Some(takeover_line(&hosts[node.index()].key.0, mark, now)),
+        });
         let warnings = lines.chain(self.error.as_ref().map(ToString::to_string)).collect();
         // A job waits for a marked node that is up, because its mark can end at once.
         let down = down_nodes(topology);

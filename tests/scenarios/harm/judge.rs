@@ -7,9 +7,6 @@ use super::rows::{Clients, Expected, Row, WrongRows, live_nodes};
 use quorate_sim::Sim;
 use std::{collections::BTreeSet, path::PathBuf};
 
-/// The commands with which an operator says that the work on a machine is over.
-const ENDS_MAINTENANCE: [&str; 4] = ["node-start", "remove-node", "replace", "restore-node"];
-
 /// The commands whose plan says that rows may be missing until the job is done.
 const RISKS_ROWS: [&str; 5] = ["remove-node", "replace", "restore", "restore-node", "scrub"];
 
@@ -88,8 +85,11 @@ impl Judge {
     /// Takes in a line that an actor is about to run.
     pub fn begin(&mut self, sim: &Sim, line: &str) {
         let mut job = Job::new(line, sim, &self.clients.expected);
-        if ENDS_MAINTENANCE.contains(&job.verb()) {
-            job.ended_maintenance = job.targets(sim);
+        let is_continued =
+            |job: &&Job| job.id.is_some() && job.id.as_deref() == continued_job(line);
+        let first = self.jobs.iter().find(is_continued).unwrap_or(&job);
+        if first.takes_nodes_over() || job.verb() == "node-start" {
+            job.ended_maintenance = first.targets(sim);
             job.ended_maintenance.retain(|node| sim.nodes_in_maintenance().contains(node));
             job.ended_maintenance.iter().for_each(|node| sim.set_maintenance(*node, false));
         }
@@ -167,6 +167,15 @@ impl Judge {
         }
         if invocation.is_hint && *code == Some(2) && text.contains("Usage:") {
             self.report(Harm::InvalidHint, format!("the hint `quorate {line}` does not parse"));
+        }
+        let job = &self.jobs[index];
+        if invocation.has_completed_its_job()
+            && !job.ended_maintenance.is_empty()
+            && job.verb() != "node-start"
+            && !text.contains(" is in maintenance")
+        {
+            let text = format!("`quorate {line}` took a node out of maintenance without a warning");
+            self.report(Harm::HarmfulOrder, text);
         }
         self.judge_hints(invocation);
         let named =

@@ -46,6 +46,12 @@ impl Job {
         verb(&self.line)
     }
 
+    /// Returns `true` if the line replaces, removes or refills its node, even in a maintenance.
+    pub fn takes_nodes_over(&self) -> bool {
+        ["remove-node", "replace", "restore-node"].contains(&self.verb())
+            || self.value_of("--mode") == Some("delete")
+    }
+
     pub fn value_of(&self, flag: &str) -> Option<&str> {
         self.line.split(' ').skip_while(|word| *word != flag).nth(1)
     }

@@ -17,6 +17,12 @@ pub fn maintenance_line(node: &str, mark: &MaintenanceMark, now: u64) -> String 
     format!("{node} is {text}; when that work is done, run `quorate node start {node}`")
 }
 
+/// Describes the mark of a node that a job replaces, removes or refills.
+pub fn takeover_line(node: &str, mark: &MaintenanceMark, now: u64) -> String {
+    let text = maintenance_text(mark, now);
+    format!("{node} is {text}; this job takes the node over, so make sure that nobody works on it")
+}
+
 /// Renders a mark as JSON: `reason`, `by`, `since` and `until`.
 pub fn maintenance_json(mark: &MaintenanceMark) -> Value {
     let MaintenanceMark { reason, by, since, until } = mark;

@@ -63,8 +63,18 @@ enum MarkStep {
     Set { reason: Option<String>, length_ms: Option<u64>, by: String, is_up: bool },
     /// The run does not begin on a marked node.
     Respect,
-    /// The mark is removed after a success. With `is_purpose`, the run fails if it cannot be.
-    Remove { is_purpose: bool },
+    /// The mark is removed after a success, and the run fails if it cannot be.
+    Remove,
+    /// The mark is removed after a success, unless it began after this time. The job's operator has
+    /// not agreed to end such a maintenance.
+    RemoveUnlessAfter(u64),
+}
+
+/// The result of a step that removes a mark.
+enum Removal {
+    NoMark,
+    Ended,
+    Kept(MaintenanceMark),
 }
 
 /// The work on a mark that belongs to one run.
@@ -120,17 +130,20 @@ impl MarkDuty {
                 }
                 Ok(run.await)
             }
-            MarkStep::Remove { is_purpose } => {
+            MarkStep::Remove | MarkStep::RemoveUnlessAfter(_) => {
                 let outcome = run.await;
                 if !matches!(outcome, Outcome::Done(_)) {
                     return Ok(outcome);
                 }
-                let text = match self.remove(*is_purpose).await {
-                    Ok(true) => return Ok(with_suffix(outcome, "its maintenance has ended")),
-                    Ok(false) => return Ok(outcome),
+                let text = match self.remove().await {
+                    Ok(Removal::Ended) => {
+                        return Ok(with_suffix(outcome, "its maintenance has ended"));
+                    }
+                    Ok(Removal::NoMark) => return Ok(outcome),
+                    Ok(Removal::Kept(mark)) => maintenance_line(key, &mark, self.started_at),
                     Err(why) => format!("{why}; to try again, run `quorate node start {key}`"),
                 };
-                if *is_purpose {
+                if matches!(self.step, MarkStep::Remove) {
                     return Ok(Outcome::failed(FAILURE_CODE, text));
                 }
                 self.journal.write_later(Record::Warning { text });
@@ -181,14 +194,18 @@ impl MarkDuty {
         }
     }
 
-    /// Returns `true` if there was a mark.
-    async fn remove(&self, is_purpose: bool) -> Result<bool, MarkError> {
-        let (serial, mark) = self.read().await?;
+    async fn remove(&self) -> Result<Removal, MarkError> {
+        let (serial, mut mark) = self.read().await?;
+        if let MarkStep::RemoveUnlessAfter(time) = self.step
+            && let Some(newer) = mark.take_if(|mark| mark.since > time)
+        {
+            return Ok(Removal::Kept(newer));
+        }
         // An earlier removal may have reached too few nodes, or a silent one may have the mark.
-        if is_purpose || serial > 0 {
+        if matches!(self.step, MarkStep::Remove) || serial > 0 {
             self.write(serial, None).await?;
         }
-        Ok(mark.is_some())
+        Ok(if mark.is_some() { Removal::Ended } else { Removal::NoMark })
     }
 }
 
@@ -236,16 +253,18 @@ impl Driver {
             self.marks.begun.insert(node);
             (node, step)
         } else if roles.has(CommandRole::EndsMaintenance) {
-            (node, MarkStep::Remove { is_purpose: true })
+            (node, MarkStep::Remove)
         } else if let Some(change) = replacement {
-            // A replacement at the same address keeps the host id.
-            (change.dead?, MarkStep::Remove { is_purpose: false })
+            // A replacement at the same address keeps the host id. Elsewhere, the old machine is
+            // no member any more, whoever works on it.
+            let time = if change.dead == Some(node) { self.created_at } else { u64::MAX };
+            (change.dead?, MarkStep::RemoveUnlessAfter(time))
         } else if !input.counts_as_out {
             return None;
         } else if policy.takes_over(node, &self.definition.targets) {
             let first = self.definition.topology.nodes.get(node.index())?;
             let was_down = first.status.liveness == Liveness::Down;
-            was_down.then_some((node, MarkStep::Remove { is_purpose: false }))?
+            was_down.then_some((node, MarkStep::RemoveUnlessAfter(self.created_at)))?
         } else {
             // Without an impact the node stays as it is, and a start has its own check.
             (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
@@ -275,6 +294,7 @@ impl Driver {
             journal: self.journal.clone(),
             messages: self.messages.clone(),
             own: first.ids().filter(|node| self.definition.overrides_mark_of(*node)).collect(),
+            manages_marks: self.definition.manages_marks(),
             announced: first.ids().filter(|node| is_new && was_down(node)).collect(),
             has_down_node: self.marks.has_down_node.subscribe(),
             read_now: self.marks.read_now.subscribe(),

@@ -15,7 +15,7 @@ use quorate_journal::Record;
 use quorate_ports::{Leases, SharedDir};
 use quorate_ring::NodeId;
 use quorate_schedule::{MaintenanceMark, MarkEntry, lease_nodes};
-use quorate_views::maintenance_line;
+use quorate_views::{maintenance_line, takeover_line};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -57,6 +57,8 @@ pub(super) struct MarkWatch {
     pub(super) messages: UnboundedSender<DriverMessage>,
     /// The nodes whose marks do not bind this job.
     pub(super) own: BTreeSet<NodeId>,
+    /// The job begins or ends the maintenance of those nodes, so their marks are no surprise.
+    pub(super) manages_marks: bool,
     /// The nodes whose marks need no further warning.
     pub(super) announced: BTreeSet<NodeId>,
     /// The job starts nothing before the marks are known.
@@ -132,16 +134,19 @@ impl MarkWatch {
                 .is_empty()
     }
 
-    /// Warns of the new marks that bind the job, and returns the nodes of all that do.
+    /// Warns of the new marks, and returns the nodes of all that bind the job.
     fn announce(&mut self, marks: &BTreeMap<NodeId, MaintenanceMark>) -> BTreeSet<NodeId> {
-        let nodes = &BTreeSet::from_iter(marks.keys().copied()) - &self.own;
-        for node in nodes.difference(&self.announced) {
-            let key = self.locator.target(*node).key;
-            let text = maintenance_line(&key.0, &marks[node], self.journal.clock.now());
+        for (node, mark) in marks.iter().filter(|(node, _)| !self.announced.contains(node)) {
+            let (key, now) = (self.locator.target(*node).key, self.journal.clock.now());
+            let text = match self.own.contains(node) {
+                true if self.manages_marks => continue,
+                true => takeover_line(&key.0, mark, now),
+                false => maintenance_line(&key.0, mark, now),
+            };
             self.journal.write_later(Record::Warning { text });
         }
-        self.announced.clone_from(&nodes);
-        nodes
+        self.announced = marks.keys().copied().collect();
+        &self.announced - &self.own
     }
 }
 
