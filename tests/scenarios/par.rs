@@ -133,6 +133,25 @@ async fn restarts_nodes_in_safe_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn runs_for_a_dead_machine_only_if_that_is_chosen_alone() {
+    let env = TestEnv::new(1, 3, 1).await;
+    let job = par(&env, &["--stop-after", "1", "touch {}"]).await.code(4).job_id();
+    let has_run = |node| env.home.path().join("here it's").join(env.sim.address(node)).exists();
+    let dead = (1..3).find(|node| !has_run(*node)).unwrap();
+    env.kill_node(dead).await;
+    env.sim.power_off(dead).await;
+
+    let refusal = "is unreachable, and down in gossip";
+    par(&env, &["touch {}"]).await.code(3).assert_stderr(refusal).assert_stderr("that node alone");
+    env.run_cli(&["continue", &job]).await.code(3).assert_stderr(refusal);
+    assert!(!has_run(dead));
+    let alone = par(&env, &["--node", &env.sim.address(dead), "sh -c 'touch {}; false'"]).await;
+    alone.code(1).assert_stdout("reads can miss rows");
+    assert!(has_run(dead));
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_never_restarted_is_not_confirmed() {
     let env = TestEnv::new(1, 3, 1).await;
     // Asks for a reboot, and nothing comes of it.

@@ -148,10 +148,12 @@ pub fn finding_warning(finding: &NodeFinding, node: &str, now: u64) -> String {
         ),
         Objection::MissedWrites(..) => format!("{text}. It {repair}"),
         Objection::CannotStart(obstacle) => format!("{text}; {}", obstacle.cure),
+        Objection::DataUnknown(_) => {
+            format!("{text}. If it starts with no data files on a disk, reads can miss rows")
+        }
         Objection::Marked(_)
         | Objection::NoData(_)
         | Objection::StartedWithoutData(_)
-        | Objection::DataUnknown(_)
         | Objection::Blocked(_)
         | Objection::FilesUnknown(_)
         | Objection::DowntimeUnknown(..) => text,
