@@ -158,6 +158,7 @@ impl Judge {
     /// Judges a process that has ended. `is_alone` says that nothing else works on the cluster.
     pub fn end(&mut self, sim: &Sim, index: usize, invocation: &Invocation, is_alone: bool) {
         let Invocation { line, text, code, .. } = invocation;
+        self.jobs[index].is_running = false;
         if invocation.had_no_effect() {
             let nodes = &self.jobs[index].ended_maintenance;
             nodes.iter().for_each(|node| sim.set_maintenance(*node, true));
@@ -211,7 +212,13 @@ impl Judge {
         let job = &self.jobs[index];
         if job.verb() == "node-stop" {
             self.marked.extend(job.targets(sim));
-            job.targets(sim).into_iter().for_each(|node| sim.set_maintenance(node, true));
+            // The server tries a task again at any moment. If a later line has passed its checks in
+            // that same second, either order of the two is right.
+            let has_raced = job.text.contains("next try at")
+                && self.jobs[index + 1..].iter().any(|later| later.is_running);
+            for node in job.targets(sim).into_iter().filter(|_| !has_raced) {
+                sim.set_maintenance(node, true);
+            }
         }
         if job.verb() == "restore" && !job.is_disturbed {
             let source = self.source(job);

@@ -18,6 +18,8 @@ pub struct Job {
     /// The rows that stayed the same from its beginning to its end.
     pub steady_rows: Expected,
     pub first_rows: Expected,
+    /// The line's own process has not ended.
+    pub is_running: bool,
     pub is_done: bool,
     /// A later job has done its work, and nobody has continued this one since.
     pub is_superseded: bool,
@@ -36,6 +38,7 @@ impl Job {
             began: sim.history().len(),
             steady_rows: rows.clone(),
             first_rows: rows.clone(),
+            is_running: true,
             is_done: false,
             is_superseded: false,
             is_disturbed: false,
