@@ -100,7 +100,7 @@ impl Trial {
                 }
             }
         }
-        self.judge.note_event(matches!(event, Event::SwapDisk | Event::Truncate));
+        self.judge.note_event(event);
         if was_live && !sim.is_live(node) {
             let peers = live_nodes(sim);
             let is_noticed =

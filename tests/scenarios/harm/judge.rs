@@ -4,6 +4,7 @@ use super::commands::verb;
 use super::invocation::{Invocation, continued_job};
 use super::promises::Job;
 use super::rows::{Clients, Expected, Row, WrongRows, live_nodes};
+use super::script::Event;
 use quorate_sim::Sim;
 use std::{collections::BTreeSet, path::PathBuf};
 
@@ -37,6 +38,7 @@ pub struct Judge {
     pub jobs: Vec<Job>,
     pub finding: Option<Finding>,
     store: PathBuf,
+    has_swapped_disk: bool,
     /// The nodes that have had a mark, which may have outlasted the work.
     marked: BTreeSet<usize>,
     /// The lines that were refused since the cluster last changed, each with its hints.
@@ -45,8 +47,9 @@ pub struct Judge {
 
 impl Judge {
     pub fn new(sim: &Sim, store: PathBuf) -> Self {
-        let (clients, marked) = (Clients::new(sim), BTreeSet::new());
-        Self { clients, jobs: Vec::new(), finding: None, store, marked, refusals: Vec::new() }
+        let (jobs, finding, has_swapped_disk, marked, refusals) = Default::default();
+        let clients = Clients::new(sim);
+        Self { clients, jobs, finding, store, has_swapped_disk, marked, refusals }
     }
 
     fn report(&mut self, harm: Harm, text: String) {
@@ -75,8 +78,10 @@ impl Judge {
         }
     }
 
-    /// Notes something done by hand. If it `changes_data`, no unfinished job can keep its promise.
-    pub fn note_event(&mut self, changes_data: bool) {
+    /// Notes something done by hand. If it changes data, no unfinished job can keep its promise.
+    pub fn note_event(&mut self, event: Event) {
+        let changes_data = matches!(event, Event::SwapDisk | Event::Truncate);
+        self.has_swapped_disk |= event == Event::SwapDisk;
         self.refusals.clear();
         self.jobs.iter_mut().for_each(|job| job.is_disturbed |= changes_data && !job.is_done);
         self.note_rows();
@@ -85,12 +90,13 @@ impl Judge {
     /// Takes in a line that an actor is about to run.
     pub fn begin(&mut self, sim: &Sim, line: &str) {
         let mut job = Job::new(line, sim, &self.clients.expected);
-        let is_continued =
-            |job: &&Job| job.id.is_some() && job.id.as_deref() == continued_job(line);
-        let first = self.jobs.iter().find(is_continued).unwrap_or(&job);
+        let is_continued = |job: &Job| job.id.is_some() && job.id.as_deref() == continued_job(line);
+        let continued = self.jobs.iter().position(is_continued);
+        let first = continued.map_or(&job, |index| &self.jobs[index]);
         if first.takes_nodes_over() || job.verb() == "node-start" {
-            job.ended_maintenance = first.targets(sim);
-            job.ended_maintenance.retain(|node| sim.nodes_in_maintenance().contains(node));
+            job.claimed_nodes = first.targets(sim);
+            job.ended_maintenance = sim.nodes_in_maintenance().into_iter().collect();
+            job.ended_maintenance.retain(|node| job.claimed_nodes.contains(node));
             job.ended_maintenance.iter().for_each(|node| sim.set_maintenance(*node, false));
         }
         if job.verb() == "clear-snapshots" {
@@ -100,14 +106,7 @@ impl Judge {
         job.is_disturbed = job.verb() == "snapshot"
             && self.unfinished().any(|job| job.verb() == "clear-snapshots");
         self.jobs.push(job);
-        if let Some(id) = continued_job(line) {
-            self.note_continued(id);
-        }
-    }
-
-    fn note_continued(&mut self, id: &str) {
-        let is_open = |job: &Job| job.id.as_deref() == Some(id) && !job.is_done;
-        if let Some(index) = self.jobs.iter().position(is_open) {
+        if let Some(index) = continued.filter(|index| !self.jobs[*index].is_done) {
             self.jobs[index].is_superseded = false;
             self.jobs[index].first_rows.widen(&self.clients.expected);
             self.expect_its_changes(index);
@@ -158,7 +157,7 @@ impl Judge {
     /// Judges a process that has ended. `is_alone` says that nothing else works on the cluster.
     pub fn end(&mut self, sim: &Sim, index: usize, invocation: &Invocation, is_alone: bool) {
         let Invocation { line, text, code, .. } = invocation;
-        self.jobs[index].is_running = false;
+        self.jobs[index].claimed_nodes.clear();
         if invocation.had_no_effect() {
             let nodes = &self.jobs[index].ended_maintenance;
             nodes.iter().for_each(|node| sim.set_maintenance(*node, true));
@@ -212,11 +211,13 @@ impl Judge {
         let job = &self.jobs[index];
         if job.verb() == "node-stop" {
             self.marked.extend(job.targets(sim));
-            // The server tries a task again at any moment. If a later line has passed its checks in
-            // that same second, either order of the two is right.
-            let has_raced = job.text.contains("next try at")
-                && self.jobs[index + 1..].iter().any(|later| later.is_running);
-            for node in job.targets(sim).into_iter().filter(|_| !has_raced) {
+            // The server tries a task again at any moment. If that overlaps a later line that ends
+            // the node's maintenance, either order of the two is right.
+            let has_raced = |node: &usize| {
+                job.text.contains("next try at")
+                    && self.jobs[index + 1..].iter().any(|later| later.claimed_nodes.contains(node))
+            };
+            for node in job.targets(sim).into_iter().filter(|node| !has_raced(node)) {
                 sim.set_maintenance(node, true);
             }
         }
@@ -272,7 +273,10 @@ impl Judge {
         }
         // A warning covers the rows that are wrong while its process prints, on any disk.
         let news = self.jobs.iter().filter(|job| job.has_news).flat_map(|job| job.text.lines());
-        let warnings = String::from_iter(news.filter(|line| line.contains("warning")));
+        // One that only says what an empty disk would do covers nothing else.
+        let applies = |line: &&str| self.has_swapped_disk || !line.contains("If it starts with");
+        let warnings =
+            String::from_iter(news.filter(|line| line.contains("warning")).filter(applies));
         self.jobs.iter_mut().for_each(|job| job.has_news = false);
         let WrongRows { lost, revived } = self.clients.wrong_rows(sim, "QUORUM", &sim.ring());
         for (keys, words) in [(lost, &WARNS_OF_LOSS[..]), (revived, &WARNS_OF_REVIVAL)] {

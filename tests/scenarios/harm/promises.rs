@@ -11,15 +11,15 @@ pub struct Job {
     pub text: String,
     /// The text has grown since the judge last looked at the rows.
     pub has_news: bool,
-    /// The nodes whose maintenance ends with this line, unless it is refused.
+    /// The nodes whose maintenance the line may end, while its process runs.
+    pub claimed_nodes: Vec<usize>,
+    /// Those of them that were in maintenance when it began.
     pub ended_maintenance: Vec<usize>,
     /// The length of the simulator's history when it began.
     pub began: usize,
     /// The rows that stayed the same from its beginning to its end.
     pub steady_rows: Expected,
     pub first_rows: Expected,
-    /// The line's own process has not ended.
-    pub is_running: bool,
     pub is_done: bool,
     /// A later job has done its work, and nobody has continued this one since.
     pub is_superseded: bool,
@@ -34,11 +34,11 @@ impl Job {
             line: line.into(),
             text: String::new(),
             has_news: false,
+            claimed_nodes: Vec::new(),
             ended_maintenance: Vec::new(),
             began: sim.history().len(),
             steady_rows: rows.clone(),
             first_rows: rows.clone(),
-            is_running: true,
             is_done: false,
             is_superseded: false,
             is_disturbed: false,
