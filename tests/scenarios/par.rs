@@ -152,6 +152,25 @@ async fn runs_for_a_dead_machine_only_if_that_is_chosen_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn dead_machine_is_skipped_or_retried_on_request() {
+    let env = TestEnv::new(2, 3, 1).await;
+    let nodes = env.with_addresses("@1,@4");
+    let job =
+        par(&env, &["--node", &nodes, "--strategy", "all", "test -e works"]).await.code(1).job_id();
+    env.kill_node(1).await;
+    env.sim.power_off(1).await;
+    par(&env, &["--node", &nodes, "true"]).await.code(3).assert_stderr("--ignore-down-nodes");
+    par(&env, &["--node", &nodes, "--ignore-down-nodes", "true"])
+        .await
+        .code(0)
+        .assert_stdout("1 skipped");
+
+    // The first try may have switched the machine off, and the second may switch it on.
+    env.expect_cli(&format!("continue {job} --retry-failed"), 1, "reads can miss rows").await;
+    env.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_that_never_restarted_is_not_confirmed() {
     let env = TestEnv::new(1, 3, 1).await;
     // Asks for a reboot, and nothing comes of it.
