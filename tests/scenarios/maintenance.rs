@@ -76,7 +76,7 @@ async fn refill_warns_of_a_mark_and_ends_no_newer_one() {
     let scrub = "scrub --table shop.orders --mode delete --all-sstables --segments 1 --node";
     let go_on = |job: String| format!("continue {job} --yes-through delete");
     env.expect_line("node-stop --node @1 --reason fan", 0, "in maintenance").await;
-    let asking = env.expect_line(&format!("{scrub} @1"), 4, "takes the node over").await;
+    let asking = env.expect_line(&format!("{scrub} @1"), 4, "nobody works on the node").await;
     let job = asking.assert_stdout("(fan, by operator").job_id();
     env.expect_cli(&go_on(job), 0, "its maintenance has ended").await;
 
@@ -84,7 +84,7 @@ async fn refill_warns_of_a_mark_and_ends_no_newer_one() {
     let job = env.expect_line(&format!("{scrub} @2"), 4, "--yes-through delete").await.job_id();
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
     let continued = env.expect_cli(&go_on(job), 0, "run `quorate node start @2").await;
-    continued.assert_stdout("takes the node over");
+    continued.assert_stdout("nobody works on the node");
     env.expect_line("node-stop --node @1", 3, "@2 is in maintenance").await;
     env.expect_line("node-start --node @2", 0, "its maintenance has ended").await;
     env.shutdown().await;

@@ -11,7 +11,7 @@ use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{MarkError, MarkStore};
 use quorate_schedule::MaintenanceMark;
 use quorate_spec::{CommandRoles, Spec};
-use quorate_views::{maintenance_line, takeover_line};
+use quorate_views::{maintenance_line, maintenance_warning};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -60,9 +60,9 @@ pub(crate) async fn note_stopped(
 /// The nodes that a new job finds in maintenance.
 #[derive(Default)]
 pub(crate) struct MarkedNodes {
-    /// A description of each mark, with the command that ends it.
-    lines: BTreeMap<NodeId, String>,
     marks: BTreeMap<NodeId, MaintenanceMark>,
+    /// The commands that end them.
+    hints: Vec<String>,
     /// The reason why the marks are unknown.
     error: Option<MarkError>,
     /// `--accept-missing-leases`.
@@ -89,9 +89,9 @@ impl MarkedNodes {
         match read_marks(logins, spec.login.lease_dir.as_deref(), topology, hosts).await {
             Ok(marks) => {
                 let line = |(node, mark): (&NodeId, &MaintenanceMark)| {
-                    (*node, maintenance_line(&hosts[node.index()].key.0, mark, now))
+                    maintenance_line(&hosts[node.index()].key.0, mark, now)
                 };
-                found.lines = marks.iter().map(line).collect();
+                found.hints = marks.iter().map(line).collect();
                 found.marks = marks;
             }
             Err(why) => found.error = Some(why),
@@ -101,7 +101,7 @@ impl MarkedNodes {
 
     /// Adds the marks to a refusal, which a down node may have caused.
     pub(crate) fn explain(&self, error: EngineError) -> EngineError {
-        error.hints(self.lines.values())
+        error.hints(&self.hints)
     }
 
     /// Checks a new job. Returns warnings.
@@ -111,11 +111,9 @@ impl MarkedNodes {
     pub(crate) fn check(&self, job: &JobDefinition, now: u64) -> Result<Vec<String>, EngineError> {
         let JobDefinition { policy, topology, targets, hosts, .. } = job;
         let binds = |node: &NodeId| !job.overrides_mark_of(*node);
-        let marked = BTreeSet::from_iter(self.lines.keys().copied().filter(binds));
-        let lines = self.marks.iter().filter_map(|(node, mark)| match binds(node) {
-            true => Some(self.lines[node].clone()),
-            false if job.manages_marks() => None,
-            false => Some(takeover_line(&hosts[node.index()].key.0, mark, now)),
+        let marked = BTreeSet::from_iter(self.marks.keys().copied().filter(binds));
+        let lines = self.marks.iter().filter_map(|(node, mark)| {
+            maintenance_warning(job, *node, &hosts[node.index()].key.0, mark, now)
         });
         let warnings = lines.chain(self.error.as_ref().map(ToString::to_string)).collect();
         // A job waits for a marked node that is up, because its mark can end at once.

@@ -152,7 +152,7 @@ pub async fn drive(
         peers: Arc::new(PeerTargets::new(&definition, &deps.variables)),
         machines: deps.provider.clone().map(|it| Arc::new(MachineDirectory::new(it, &definition))),
         deps,
-        definition,
+        definition: Arc::new(definition),
         created_at,
         copy_nonce,
         ranges: Arc::new(PrimaryRanges::new(job.topology().clone())),
@@ -205,7 +205,7 @@ pub async fn drive(
 
 struct Driver {
     deps: RunnerDeps,
-    definition: JobDefinition,
+    definition: Arc<JobDefinition>,
     /// When the job was created, in milliseconds since 1970.
     created_at: u64,
     /// Identifies this copy of an exported job. Part of every action digest.

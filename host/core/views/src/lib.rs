@@ -95,7 +95,7 @@ pub use json_events::{
     request_event_json, stop_requested_json, waiting_json,
 };
 pub use json_time::Timestamp;
-pub use maintenance::{maintenance_json, maintenance_line, maintenance_text, takeover_line};
+pub use maintenance::{maintenance_json, maintenance_line, maintenance_text, maintenance_warning};
 pub use node_log::{NodeLog, safe_log_line};
 pub use node_objections::{
     MAY_BE_EMPTY_FILE, downtime_limit_text, finding_warning, objection_hints, objection_text,

@@ -1,5 +1,7 @@
 //! Renders a maintenance mark.
 use crate::time_format::{date_time, timestamp};
+use quorate_journal::JobDefinition;
+use quorate_ring::NodeId;
 use quorate_schedule::MaintenanceMark;
 use serde_json::{Value, json};
 
@@ -17,10 +19,21 @@ pub fn maintenance_line(node: &str, mark: &MaintenanceMark, now: u64) -> String 
     format!("{node} is {text}; when that work is done, run `quorate node start {node}`")
 }
 
-/// Describes the mark of a node that a job replaces, removes or refills.
-pub fn takeover_line(node: &str, mark: &MaintenanceMark, now: u64) -> String {
+/// Returns a job's warning of a mark, or `None` if the job exists to set or remove that mark.
+pub fn maintenance_warning(
+    job: &JobDefinition,
+    node: NodeId,
+    key: &str,
+    mark: &MaintenanceMark,
+    now: u64,
+) -> Option<String> {
+    if !job.overrides_mark_of(node) {
+        return Some(maintenance_line(key, mark, now));
+    }
     let text = maintenance_text(mark, now);
-    format!("{node} is {text}; this job takes the node over, so make sure that nobody works on it")
+    (!job.manages_marks()).then(|| {
+        format!("{key} is {text}; this job does not wait for that, so make sure that nobody works on the node")
+    })
 }
 
 /// Renders a mark as JSON: `reason`, `by`, `since` and `until`.

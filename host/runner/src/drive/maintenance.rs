@@ -63,11 +63,13 @@ enum MarkStep {
     Set { reason: Option<String>, length_ms: Option<u64>, by: String, is_up: bool },
     /// The run does not begin on a marked node.
     Respect,
-    /// The mark is removed after a success, and the run fails if it cannot be.
-    Remove,
-    /// The mark is removed after a success, unless it began after this time. The job's operator has
-    /// not agreed to end such a maintenance.
-    RemoveUnlessAfter(u64),
+    /// The mark is removed after a success.
+    Remove {
+        /// The run fails if the mark cannot be removed.
+        is_required: bool,
+        /// A mark that began later stays, since the job's operator has not agreed to end it.
+        agreed_at: Option<u64>,
+    },
 }
 
 /// The result of a step that removes a mark.
@@ -130,12 +132,12 @@ impl MarkDuty {
                 }
                 Ok(run.await)
             }
-            MarkStep::Remove | MarkStep::RemoveUnlessAfter(_) => {
+            &MarkStep::Remove { is_required, agreed_at } => {
                 let outcome = run.await;
                 if !matches!(outcome, Outcome::Done(_)) {
                     return Ok(outcome);
                 }
-                let text = match self.remove().await {
+                let text = match self.remove(is_required, agreed_at).await {
                     Ok(Removal::Ended) => {
                         return Ok(with_suffix(outcome, "its maintenance has ended"));
                     }
@@ -143,7 +145,7 @@ impl MarkDuty {
                     Ok(Removal::Kept(mark)) => maintenance_line(key, &mark, self.started_at),
                     Err(why) => format!("{why}; to try again, run `quorate node start {key}`"),
                 };
-                if matches!(self.step, MarkStep::Remove) {
+                if is_required {
                     return Ok(Outcome::failed(FAILURE_CODE, text));
                 }
                 self.journal.write_later(Record::Warning { text });
@@ -194,15 +196,17 @@ impl MarkDuty {
         }
     }
 
-    async fn remove(&self) -> Result<Removal, MarkError> {
+    async fn remove(
+        &self,
+        is_required: bool,
+        agreed_at: Option<u64>,
+    ) -> Result<Removal, MarkError> {
         let (serial, mut mark) = self.read().await?;
-        if let MarkStep::RemoveUnlessAfter(time) = self.step
-            && let Some(newer) = mark.take_if(|mark| mark.since > time)
-        {
+        if let Some(newer) = mark.take_if(|mark| agreed_at.is_some_and(|time| mark.since > time)) {
             return Ok(Removal::Kept(newer));
         }
         // An earlier removal may have reached too few nodes, or a silent one may have the mark.
-        if matches!(self.step, MarkStep::Remove) || serial > 0 {
+        if is_required || serial > 0 {
             self.write(serial, None).await?;
         }
         Ok(if mark.is_some() { Removal::Ended } else { Removal::NoMark })
@@ -253,18 +257,19 @@ impl Driver {
             self.marks.begun.insert(node);
             (node, step)
         } else if roles.has(CommandRole::EndsMaintenance) {
-            (node, MarkStep::Remove)
+            (node, MarkStep::Remove { is_required: true, agreed_at: None })
         } else if let Some(change) = replacement {
             // A replacement at the same address keeps the host id. Elsewhere, the old machine is
             // no member any more, whoever works on it.
-            let time = if change.dead == Some(node) { self.created_at } else { u64::MAX };
-            (change.dead?, MarkStep::RemoveUnlessAfter(time))
+            let agreed_at = (change.dead == Some(node)).then_some(self.created_at);
+            (change.dead?, MarkStep::Remove { is_required: false, agreed_at })
         } else if !input.counts_as_out {
             return None;
         } else if policy.takes_over(node, &self.definition.targets) {
             let first = self.definition.topology.nodes.get(node.index())?;
             let was_down = first.status.liveness == Liveness::Down;
-            was_down.then_some((node, MarkStep::RemoveUnlessAfter(self.created_at)))?
+            let step = MarkStep::Remove { is_required: false, agreed_at: Some(self.created_at) };
+            was_down.then_some((node, step))?
         } else {
             // Without an impact the node stays as it is, and a start has its own check.
             (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
@@ -293,8 +298,7 @@ impl Driver {
             locator: self.locator.clone(),
             journal: self.journal.clone(),
             messages: self.messages.clone(),
-            own: first.ids().filter(|node| self.definition.overrides_mark_of(*node)).collect(),
-            manages_marks: self.definition.manages_marks(),
+            definition: self.definition.clone(),
             announced: first.ids().filter(|node| is_new && was_down(node)).collect(),
             has_down_node: self.marks.has_down_node.subscribe(),
             read_now: self.marks.read_now.subscribe(),

@@ -11,11 +11,11 @@ use crate::{
     locate::locator::NodeLocator,
     node_probes::mark_store::{MarkStore, marks_of_members, newest_entries},
 };
-use quorate_journal::Record;
+use quorate_journal::{JobDefinition, Record};
 use quorate_ports::{Leases, SharedDir};
 use quorate_ring::NodeId;
 use quorate_schedule::{MaintenanceMark, MarkEntry, lease_nodes};
-use quorate_views::{maintenance_line, takeover_line};
+use quorate_views::maintenance_warning;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -55,10 +55,7 @@ pub(super) struct MarkWatch {
     pub(super) locator: Arc<NodeLocator>,
     pub(super) journal: RunnerJournal,
     pub(super) messages: UnboundedSender<DriverMessage>,
-    /// The nodes whose marks do not bind this job.
-    pub(super) own: BTreeSet<NodeId>,
-    /// The job begins or ends the maintenance of those nodes, so their marks are no surprise.
-    pub(super) manages_marks: bool,
+    pub(super) definition: Arc<JobDefinition>,
     /// The nodes whose marks need no further warning.
     pub(super) announced: BTreeSet<NodeId>,
     /// The job starts nothing before the marks are known.
@@ -138,15 +135,12 @@ impl MarkWatch {
     fn announce(&mut self, marks: &BTreeMap<NodeId, MaintenanceMark>) -> BTreeSet<NodeId> {
         for (node, mark) in marks.iter().filter(|(node, _)| !self.announced.contains(node)) {
             let (key, now) = (self.locator.target(*node).key, self.journal.clock.now());
-            let text = match self.own.contains(node) {
-                true if self.manages_marks => continue,
-                true => takeover_line(&key.0, mark, now),
-                false => maintenance_line(&key.0, mark, now),
-            };
-            self.journal.write_later(Record::Warning { text });
+            if let Some(text) = maintenance_warning(&self.definition, *node, &key.0, mark, now) {
+                self.journal.write_later(Record::Warning { text });
+            }
         }
         self.announced = marks.keys().copied().collect();
-        &self.announced - &self.own
+        marks.keys().copied().filter(|node| !self.definition.overrides_mark_of(*node)).collect()
     }
 }
 
