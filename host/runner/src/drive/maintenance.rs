@@ -203,7 +203,11 @@ impl MarkDuty {
     ) -> Result<Removal, MarkError> {
         let (serial, mut mark) = self.read().await?;
         if let Some(newer) = mark.take_if(|mark| agreed_at.is_some_and(|time| mark.since > time)) {
-            return Ok(Removal::Kept(newer));
+            // The checks before a mark's removal go back to its beginning. They would take the files
+            // that this job has just written for those of a start with an empty disk.
+            let kept = MaintenanceMark { since: self.journal.clock.now(), ..newer };
+            self.write(serial, Some(kept.clone())).await?;
+            return Ok(Removal::Kept(kept));
         }
         // An earlier removal may have reached too few nodes, or a silent one may have the mark.
         if is_required || serial > 0 {
