@@ -18,7 +18,7 @@ mod trial;
 use script::Script;
 use search::{Search, in_lanes};
 use std::{env, fs, path::PathBuf, sync::Mutex};
-use trial::Trial;
+use trial::{Outcome, Trial};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/harm/scripts");
 
@@ -29,9 +29,18 @@ fn try_seeds(search: &Search, seeds: impl Iterator<Item = u64> + Send) {
         while search.goes_on()
             && let Some(seed) = { seeds.lock().unwrap().next() }
         {
-            search.record(sequences::run(seed).await).await;
+            search.record(&format!("QUORATE_SEED={seed}"), sequences::run(seed).await).await;
         }
     });
+}
+
+/// Returns the reason why a trial may not have shown what its script means.
+fn flaw(script: &Script, outcome: &Outcome) -> Option<String> {
+    let mut done = outcome.script.actions.iter();
+    match script.actions.iter().find(|action| done.next() != Some(action)) {
+        Some(action) => Some(format!("this line did not happen as written: {action}")),
+        None => outcome.ends_badly.then(|| "the last command failed or was refused".into()),
+    }
 }
 
 /// With `QUORATE_SCRIPT`, this runs that file instead, and prints what the operators see.
@@ -47,13 +56,10 @@ fn scripts_of_earlier_findings_do_no_harm() {
             let outcome = Trial::start_patiently(&script).await.finish().await;
             let report = format!("{}:\n{}\n{}", file.display(), outcome.script, outcome.transcript);
             assert!(outcome.finding.is_none(), "{report}{:?}", outcome.finding);
-            match chosen {
-                Some(_) => println!("{report}"),
-                // A script that is kept must run whole, and its last line must work.
-                None => {
-                    let is_whole = outcome.script.actions.starts_with(&script.actions);
-                    assert!(is_whole && !outcome.ends_badly, "{report}");
-                }
+            match (&chosen, flaw(&script, &outcome)) {
+                (Some(_), Some(flaw)) => println!("{report}no harm was found, but {flaw}"),
+                (Some(_), None) => println!("{report}"),
+                (None, flaw) => assert_eq!(flaw, None, "{report}"),
             }
         }
     });

@@ -61,7 +61,7 @@ async fn held_jobs(search: &Search, (line, needs): Command) -> Vec<HeldJob> {
     let (mut kinds, mut steps) = (BTreeSet::new(), all.clone());
     steps.reverse();
     steps.retain(|(_, step)| kinds.insert(step.clone()));
-    search.record(outcome).await;
+    search.record("the pairs", outcome).await;
     let held = |(node, step): (usize, String)| {
         let mut script = script.clone();
         script.actions.push(Action::Run(Actor::A, line.clone(), Hold::At(step.clone(), node)));
@@ -120,7 +120,7 @@ async fn try_next(search: &Search, job: &mut HeldJob) -> Vec<String> {
     trial.follow_advice(&mut random).await;
     let outcome = trial.finish().await;
     keys.retain(|_| outcome.finding.is_none());
-    search.record(outcome).await;
+    search.record("the pairs", outcome).await;
     keys
 }
 

@@ -84,7 +84,8 @@ impl Action {
             return Self::Release;
         }
         let by = |(actor, name): &(Actor, &str)| Some((*actor, line.strip_prefix(name)?));
-        let (actor, rest) = ACTORS.iter().find_map(by).unwrap_or_else(|| panic!("who: {line}"));
+        // A line without an actor has no verb either.
+        let (actor, rest) = ACTORS.iter().find_map(by).unwrap_or((Actor::A, ""));
         let (verb, command) = rest.split_once(": quorate ").unwrap_or((rest, ""));
         match (verb, verb.strip_prefix(" runs until ").and_then(|at| at.split_once(" on @"))) {
             (_, Some((step, node))) => {
@@ -95,7 +96,7 @@ impl Action {
             (" crashes", _) => Self::Crash(actor),
             (" schedules", _) => Self::Schedule(command.into()),
             (" heals", _) => Self::Heal,
-            _ => panic!("unknown action: {line}"),
+            _ => panic!("`{line}` is not an action; see the lines in harm/script.rs"),
         }
     }
 }

@@ -1,5 +1,5 @@
 //! Runs trials side by side, and shrinks those with a finding to short scripts.
-use super::judge::Harm;
+use super::judge::{Finding, Harm};
 use super::trial::{Outcome, Trial};
 use quorate_fixtures::env_number;
 use std::{
@@ -52,7 +52,8 @@ impl Search {
         self.began.elapsed() < self.limit && findings < env_number("QUORATE_FINDINGS").unwrap_or(1)
     }
 
-    pub async fn record(&self, outcome: Outcome) {
+    /// Counts a trial, and saves its finding with the `origin` of its actions.
+    pub async fn record(&self, origin: &str, outcome: Outcome) {
         self.trials.fetch_add(1, Ordering::Relaxed);
         let Some(finding) = outcome.finding.clone() else { return };
         println!("found after {} s: {}", self.began.elapsed().as_secs(), finding.text);
@@ -62,8 +63,8 @@ impl Search {
             findings.len() - 1
         };
         let save = |outcome: &Outcome| {
-            let finding = outcome.finding.as_ref().unwrap();
-            let report = format!("# {:?}: {}\n{}", finding.harm, finding.text, outcome.script);
+            let Finding { harm, text } = outcome.finding.as_ref().unwrap();
+            let report = format!("# {harm:?}: {text}\n# found with {origin}\n{}", outcome.script);
             let file = self.directory.join(format!("{}-{index}.txt", std::process::id()));
             fs::write(file.with_extension("log"), &outcome.transcript).unwrap();
             fs::write(&file, &report).unwrap();

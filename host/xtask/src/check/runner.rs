@@ -19,6 +19,8 @@ use std::{
 };
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Selects the seeds of a soak suite.
+const SOAK_ROUND: &str = "QUORATE_SOAK_ROUND";
 
 /// The surroundings of a run.
 pub(super) struct Runner<'a> {
@@ -122,8 +124,8 @@ impl Runner<'_> {
             Some(need) => self.shell.command(&format!("echo 'cannot prepare {need}'; false")),
             None => self.shell.command(&suite.run),
         };
-        if suite.level == SOAK {
-            command.env("QUORATE_SOAK_ROUND", self.records.soak_round(suite)?.to_string());
+        if suite.level == SOAK && std::env::var_os(SOAK_ROUND).is_none() {
+            command.env(SOAK_ROUND, self.records.soak_round(suite)?.to_string());
         }
         let (path, home) = (self.records.path(suite, "log"), self.records.path(suite, "home"));
         let mut spawn = || -> io::Result<(Child, File)> {
