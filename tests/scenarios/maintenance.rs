@@ -80,13 +80,30 @@ async fn refill_warns_of_a_mark_and_ends_no_newer_one() {
     let job = asking.assert_stdout("(fan, by operator").job_id();
     env.expect_cli(&go_on(job), 0, "its maintenance has ended").await;
 
-    env.kill_node(2).await;
-    let job = env.expect_line(&format!("{scrub} @2"), 4, "--yes-through delete").await.job_id();
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
+    let job = env.expect_line(&format!("{scrub} @2"), 4, "--yes-through delete").await.job_id();
+    env.expect_line("node-stop --node @2 --for 6h", 0, "in maintenance").await;
     let continued = env.expect_cli(&go_on(job), 0, "run `quorate node start @2").await;
     continued.assert_stdout("nobody works on the node");
     env.expect_line("node-stop --node @1", 3, "@2 is in maintenance").await;
     env.expect_line("node-start --node @2", 0, "its maintenance has ended").await;
+    env.shutdown().await;
+}
+
+/// The scrub repairs one table, so it must leave the check of the others to `node start`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refill_keeps_the_mark_of_a_node_that_started_at_boot() {
+    let env = installed().await;
+    let scrub = "scrub --table shop.orders --mode delete --all-sstables --segments 1 --node @2";
+    env.expect_line("node-stop --node @2", 0, "in maintenance").await;
+    let older = env.expect_line(scrub, 4, "nobody works on the node").await.job_id();
+    env.sim.pass_time(Duration::from_hours(11 * 24)).unwrap();
+    env.sim.start_node(2);
+    env.wait_until(|sim| sim.serves_clients(2) && sim.observed_up(0, 2) == Some(true)).await;
+    env.expect_line(scrub, 4, "nobody works on the node").await;
+
+    env.expect_cli(&format!("continue {older} --yes-through delete"), 0, "done").await;
+    env.expect_line("node-start --node @2", 3, "can bring deleted rows back").await;
     env.shutdown().await;
 }
 

@@ -9,7 +9,7 @@ use quorate_journal::{ExecutionSite, JobDefinition, NodeHost};
 use quorate_ports::{ClusterErrorKind, LoginTransport};
 use quorate_ring::{Liveness, NodeId, Topology};
 use quorate_runner::{MarkError, MarkStore};
-use quorate_schedule::MaintenanceMark;
+use quorate_schedule::{MaintenanceMark, Policy};
 use quorate_spec::{CommandRoles, Spec};
 use quorate_views::{maintenance_line, maintenance_warning};
 use std::{
@@ -75,11 +75,17 @@ impl MarkedNodes {
         logins: &Arc<dyn LoginTransport>,
         LaunchRequest { spec, command, is_dry_run, .. }: &LaunchRequest,
         (topology, hosts): (&Topology, &[NodeHost]),
+        (policy, targets): (&Policy, &BTreeSet<NodeId>),
         now: u64,
     ) -> Self {
         let mut found = Self { accepts_missing: spec.lease.accept_missing, ..Self::default() };
         let roles = CommandRoles::of(command.manifest());
+        // The operator must learn of such a node's maintenance before giving consent.
+        let is_taken_over = |node: &NodeId| {
+            topology.node(*node).host_id.is_some() && policy.takes_over(*node, targets)
+        };
         let is_needed = *is_dry_run
+            || policy.cluster_change().is_none() && targets.iter().any(is_taken_over)
             || roles.has(CommandRole::BeginsMaintenance)
             || roles.has(CommandRole::EndsMaintenance)
             || !down_nodes(topology).is_empty();

@@ -238,7 +238,7 @@ async fn prepare_job(
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
     let (ring, now) = ((&found.topology, &hosts[..]), session.clock.wall_now());
-    let marked = MarkedNodes::read(&access.logins, request, ring, now).await;
+    let marked = MarkedNodes::read(&access.logins, request, ring, (&policy, &targets), now).await;
     ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)
         .map_err(|error| marked.explain(error))?;
     let cluster = found.topology.cluster.as_str();

@@ -16,7 +16,9 @@ use quorate_contract::{ArgumentRole, CommandRole};
 use quorate_journal::Record;
 use quorate_ports::{Outcome, RunInput};
 use quorate_ring::{Liveness, NodeId};
-use quorate_schedule::{ChangeKind, Impact, JobEvent, MaintenanceMark, MarkEntry, NodePhase};
+use quorate_schedule::{
+    ChangeKind, DataIntent, Impact, JobEvent, MaintenanceMark, MarkEntry, NodePhase,
+};
 use quorate_views::{maintenance_line, maintenance_text};
 use serde_json::Value;
 use std::{
@@ -64,12 +66,18 @@ enum MarkStep {
     /// The run does not begin on a marked node.
     Respect,
     /// The mark is removed after a success.
-    Remove {
-        /// The run fails if the mark cannot be removed.
-        is_required: bool,
-        /// A mark that began later stays, since the job's operator has not agreed to end it.
-        agreed_at: Option<u64>,
-    },
+    Remove(RemovalRule),
+}
+
+/// The conditions of a mark's removal.
+#[derive(Clone, Copy, Default)]
+struct RemovalRule {
+    /// The run fails if the mark cannot be removed.
+    is_required: bool,
+    /// A mark that was set or extended later stays: the job's operator has not agreed to end it.
+    agreed_at: Option<u64>,
+    /// The job gives the node other data in place of all that it has.
+    replaces_data: bool,
 }
 
 /// The result of a step that removes a mark.
@@ -132,12 +140,12 @@ impl MarkDuty {
                 }
                 Ok(run.await)
             }
-            &MarkStep::Remove { is_required, agreed_at } => {
+            &MarkStep::Remove(rule) => {
                 let outcome = run.await;
                 if !matches!(outcome, Outcome::Done(_)) {
                     return Ok(outcome);
                 }
-                let text = match self.remove(is_required, agreed_at).await {
+                let text = match self.remove(rule).await {
                     Ok(Removal::Ended) => {
                         return Ok(with_suffix(outcome, "its maintenance has ended"));
                     }
@@ -145,7 +153,7 @@ impl MarkDuty {
                     Ok(Removal::Kept(mark)) => maintenance_line(key, &mark, self.started_at),
                     Err(why) => format!("{why}; to try again, run `quorate node start {key}`"),
                 };
-                if is_required {
+                if rule.is_required {
                     return Ok(Outcome::failed(FAILURE_CODE, text));
                 }
                 self.journal.write_later(Record::Warning { text });
@@ -196,21 +204,20 @@ impl MarkDuty {
         }
     }
 
-    async fn remove(
-        &self,
-        is_required: bool,
-        agreed_at: Option<u64>,
-    ) -> Result<Removal, MarkError> {
+    async fn remove(&self, rule: RemovalRule) -> Result<Removal, MarkError> {
         let (serial, mut mark) = self.read().await?;
-        if let Some(newer) = mark.take_if(|mark| agreed_at.is_some_and(|time| mark.since > time)) {
-            // The checks before a mark's removal go back to its beginning. They would take the files
-            // that this job has just written for those of a start with an empty disk.
-            let kept = MaintenanceMark { since: self.journal.clock.now(), ..newer };
-            self.write(serial, Some(kept.clone())).await?;
+        // The serial of an entry is the time of its job.
+        if let Some(mut kept) = mark.take_if(|_| rule.agreed_at.is_some_and(|time| serial > time)) {
+            // The checks before a mark's removal go back to its beginning. They would take the new
+            // files for those of a start with an empty disk.
+            if rule.replaces_data {
+                kept.since = self.journal.clock.now();
+                self.write(serial, Some(kept.clone())).await?;
+            }
             return Ok(Removal::Kept(kept));
         }
         // An earlier removal may have reached too few nodes, or a silent one may have the mark.
-        if is_required || serial > 0 {
+        if rule.is_required || serial > 0 {
             self.write(serial, None).await?;
         }
         Ok(if mark.is_some() { Removal::Ended } else { Removal::NoMark })
@@ -249,6 +256,10 @@ impl Driver {
         }
         let replacement =
             policy.change.as_ref().filter(|change| change.kind == ChangeKind::Replace);
+        let remove_agreed = |replaces_data| {
+            let agreed_at = Some(self.created_at);
+            MarkStep::Remove(RemovalRule { is_required: false, agreed_at, replaces_data })
+        };
         let (subject, step) = if roles.has(CommandRole::BeginsMaintenance) {
             let value = |role| roles.value(role, &input.context.arguments);
             let reason = value(ArgumentRole::MaintenanceReason).and_then(Value::as_str);
@@ -261,19 +272,21 @@ impl Driver {
             self.marks.begun.insert(node);
             (node, step)
         } else if roles.has(CommandRole::EndsMaintenance) {
-            (node, MarkStep::Remove { is_required: true, agreed_at: None })
+            (node, MarkStep::Remove(RemovalRule { is_required: true, ..RemovalRule::default() }))
         } else if let Some(change) = replacement {
             // A replacement at the same address keeps the host id. Elsewhere, the old machine is
             // no member any more, whoever works on it.
-            let agreed_at = (change.dead == Some(node)).then_some(self.created_at);
-            (change.dead?, MarkStep::Remove { is_required: false, agreed_at })
+            match change.dead.filter(|dead| *dead != node) {
+                Some(dead) => (dead, MarkStep::Remove(RemovalRule::default())),
+                None => (node, remove_agreed(true)),
+            }
         } else if !input.counts_as_out {
             return None;
         } else if policy.takes_over(node, &self.definition.targets) {
-            let first = self.definition.topology.nodes.get(node.index())?;
-            let was_down = first.status.liveness == Liveness::Down;
-            let step = MarkStep::Remove { is_required: false, agreed_at: Some(self.created_at) };
-            was_down.then_some((node, step))?
+            let intent = self.definition.node_intent(node);
+            let replaces_data = intent.is_some_and(|intent| intent.data == DataIntent::Replaces);
+            // A node that is up may have started with an empty disk, and this run does not check.
+            (replaces_data || is_down).then_some((node, remove_agreed(replaces_data)))?
         } else {
             // Without an impact the node stays as it is, and a start has its own check.
             (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
