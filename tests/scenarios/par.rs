@@ -141,8 +141,8 @@ async fn runs_for_a_dead_machine_only_if_that_is_chosen_alone() {
     env.kill_node(dead).await;
     env.sim.power_off(dead).await;
 
-    let refusal = "is unreachable, and down in gossip";
-    par(&env, &["touch {}"]).await.code(3).assert_stderr(refusal).assert_stderr("that node alone");
+    let refusal = "cannot check that it still has its data";
+    par(&env, &["touch {}"]).await.code(3).assert_stderr(refusal).assert_stderr(" alone");
     env.run_cli(&["continue", &job]).await.code(3).assert_stderr(refusal);
     assert!(!has_run(dead));
     let alone = par(&env, &["--node", &env.sim.address(dead), "sh -c 'touch {}; false'"]).await;
@@ -152,21 +152,20 @@ async fn runs_for_a_dead_machine_only_if_that_is_chosen_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dead_machine_is_skipped_or_retried_on_request() {
+async fn machine_that_dies_during_the_job_is_not_switched_on() {
     let env = TestEnv::new(2, 3, 1).await;
     let nodes = env.with_addresses("@1,@4");
-    let job =
-        par(&env, &["--node", &nodes, "--strategy", "all", "test -e works"]).await.code(1).job_id();
-    env.kill_node(1).await;
-    env.sim.power_off(1).await;
-    par(&env, &["--node", &nodes, "true"]).await.code(3).assert_stderr("--ignore-down-nodes");
-    par(&env, &["--node", &nodes, "--ignore-down-nodes", "true"])
-        .await
-        .code(0)
-        .assert_stdout("1 skipped");
-
-    // The first try may have switched the machine off, and the second may switch it on.
-    env.expect_cli(&format!("continue {job} --retry-failed"), 1, "reads can miss rows").await;
+    let wait = "touch {} begun; until test -e go; do sleep 0.05; done";
+    let (child, directory) = spawn(&env, &["--node", &nodes, "--one", "--command", wait]);
+    wait_for_file(&directory.join("begun")).await;
+    let has_run = |node| directory.join(env.sim.address(node)).exists();
+    let dead = if has_run(1) { 4 } else { 1 };
+    env.kill_node(dead).await;
+    env.sim.power_off(dead).await;
+    fs::write(directory.join("go"), "").unwrap();
+    let failed = wait_for_exit(child).await.code(1).assert_stdout("switch the machine on");
+    env.retry_failed(&failed).await.code(3).assert_stderr("switch the machine on");
+    assert!(!has_run(dead));
     env.shutdown().await;
 }
 

@@ -6,7 +6,6 @@ pub(crate) mod new_mark;
 pub(crate) mod open_file_limit;
 mod purge_clock;
 pub(crate) mod unchecked_joins;
-mod unreachable_machines;
 
 use crate::{
     Caller, EngineError, SystemClock,
@@ -51,8 +50,6 @@ pub(crate) struct PreflightChecks<'a> {
     pub(crate) never_skipped: BTreeSet<NodeId>,
     /// Nodes in the middle of their commands. Each of their steps has its own check.
     pub(crate) interrupted: BTreeSet<NodeId>,
-    /// Nodes on which the command has run, and whose machines it may have switched off itself.
-    pub(crate) begun: BTreeSet<NodeId>,
 }
 
 /// The result of a preflight that lets the job go on.
@@ -138,8 +135,8 @@ impl PreflightContext<'_> {
             allows_long_down: false,
             own_stops: None,
         };
-        let (never_skipped, interrupted, begun) = Default::default();
-        let checks = PreflightChecks { conditions, never_skipped, interrupted, begun };
+        let (never_skipped, interrupted) = Default::default();
+        let checks = PreflightChecks { conditions, never_skipped, interrupted };
         // Only a new job takes the command's flags. `continue` has its own `--service`.
         let roles = created.command.roles();
         match self.check_nodes(created, created.targets.clone(), checks).await {
@@ -159,7 +156,7 @@ impl PreflightContext<'_> {
         &self,
         created: &JobDefinition,
         mut nodes: BTreeSet<NodeId>,
-        PreflightChecks { conditions, mut never_skipped, interrupted, begun }: PreflightChecks<'_>,
+        PreflightChecks { conditions, mut never_skipped, interrupted }: PreflightChecks<'_>,
     ) -> Result<PreflightFindings, EngineError> {
         let restarts = conditions.restarts;
         // A new host may lack nodetool, and a dead node may be gone or start without its data.
@@ -202,9 +199,6 @@ impl PreflightContext<'_> {
             self.check_shells(created, &nodes, nodetool_nodes, service)
         );
         warnings.extend(sampled.and(shell_warnings)?);
-        if restarts {
-            Box::pin(self.check_machines_of_local_job(created, &(&nodes - &begun))).await?;
-        }
         if created.policy.stages.iter().any(|stage| stage.planned.removes_backups) {
             let samples = nodes.difference(&down).take(MAX_CLOCK_SAMPLES).copied().collect();
             let report = self.probe_nodes(&samples, BTreeSet::new(), false, None).await?;

@@ -80,6 +80,7 @@ impl JobDefinition {
         Some(NodeIntent {
             data,
             is_opaque: self.service_template().is_none() || self.command.version == SCRIPT_VERSION,
+            runs_locally: self.execution_site != ExecutionSite::Node,
             is_only_target: self.targets.len() == 1,
             changes_configuration: has(CommandRole::ChangesConfiguration) || leaves,
             reboots_machine: roles.has(CommandRole::RebootsMachine),

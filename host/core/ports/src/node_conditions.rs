@@ -1,5 +1,5 @@
 //! The [`NodeConditions`] port: reads what decides whether a node may be stopped or started.
-use crate::{BoxFuture, NodeHost, TransportError};
+use crate::{BoxFuture, NodeHost, TransportError, TransportErrorKind};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{BeforeStop, GcGrace, NodeCondition};
 use std::collections::BTreeSet;
@@ -18,6 +18,13 @@ pub struct ConditionRequest<'a> {
     /// The job's own stop, whose directories are read too. Without a process, the search for the
     /// configuration may not find them.
     pub own_stop: Option<&'a BeforeStop>,
+}
+
+/// Returns the condition of a node whose reading has failed.
+pub fn unread_condition(error: &TransportError) -> NodeCondition {
+    use TransportErrorKind::{Disconnected, TimedOut, Unreachable};
+    let is_unreachable = matches!(error.kind, Unreachable | Disconnected | TimedOut);
+    NodeCondition { is_unreachable, ..NodeCondition::unknown(&error.message) }
 }
 
 /// Reads the condition of a cluster's nodes. It changes nothing, and starts no JVM.

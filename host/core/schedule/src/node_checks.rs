@@ -15,6 +15,8 @@ pub struct NodeIntent {
     pub data: DataIntent,
     /// The command is the operator's own code, which the host cannot see into.
     pub is_opaque: bool,
+    /// The command runs on the operator's machine, and so can switch the node's machine on.
+    pub runs_locally: bool,
     /// The node is the job's only target.
     pub is_only_target: bool,
     /// The job writes the configuration for the next start, and judges that itself.
@@ -71,6 +73,8 @@ pub enum Objection {
     StartedWithoutData(Vec<String>),
     /// The data directories cannot be checked. Holds the reason.
     DataUnknown(String),
+    /// The machine does not answer, and the command may switch it on. Holds the error.
+    MachineOff(String),
     /// An unfinished job limits the node's starts.
     Blocked(StartBlock),
     /// Cassandra would not start with the present files, or may not.
@@ -192,6 +196,9 @@ impl NodeCheck<'_> {
             return Some((objection(lost), refuses));
         }
         let why = condition.why_data_is_unknown().filter(|_| own_stop.is_none())?;
+        if condition.is_unreachable && intent.runs_locally && !self.may_mend(step) {
+            return Some((Objection::MachineOff(why), true));
+        }
         // A disk is often swapped in a maintenance.
         let refuses = intent.ends_maintenance && step != GuardedStep::Unmark;
         Some((Objection::DataUnknown(why), refuses && !condition.may_be_empty))

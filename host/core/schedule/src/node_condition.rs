@@ -26,6 +26,8 @@ pub struct NodeCondition {
     pub has_process: Option<bool>,
     /// The reason why its configuration cannot be read. No directory is configured then.
     pub unreadable: Option<String>,
+    /// Its machine does not answer.
+    pub is_unreachable: bool,
     /// Its data directories, and those that the reader was asked about.
     pub directories: Vec<DataDirectory>,
     /// Those of them that are on a file system of `/etc/fstab` which is not mounted.

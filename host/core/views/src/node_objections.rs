@@ -42,7 +42,9 @@ pub fn objection_text(objection: &Objection, now: u64) -> String {
                 paths.join(", ")
             )
         }
-        Objection::DataUnknown(why) => format!("cannot check that it still has its data: {why}"),
+        Objection::DataUnknown(why) | Objection::MachineOff(why) => {
+            format!("cannot check that it still has its data: {why}")
+        }
         Objection::Blocked(StartBlock { file, prevents_start: true, .. }) => {
             format!("an unfinished job blocks its start in {file}")
         }
@@ -102,6 +104,9 @@ pub fn objection_hints(objection: &Objection, node: &str) -> Vec<String> {
             format!("then mount its data disks and start it; or {replace}"),
             format!("if you have only added a new directory beside the others, {declare}"),
         ],
+        Objection::MachineOff(_) => vec![format!(
+            "if your command should switch the machine on, run it with --node {node} alone"
+        )],
         Objection::DataUnknown(_) => vec![
             "add --sudo, or name the directory of cassandra.yaml with --conf-dir".into(),
             format!("or check yourself that its data disks are mounted; then {declare}"),
@@ -153,6 +158,7 @@ pub fn finding_warning(finding: &NodeFinding, node: &str, now: u64) -> String {
         }
         Objection::Marked(_)
         | Objection::NoData(_)
+        | Objection::MachineOff(_)
         | Objection::StartedWithoutData(_)
         | Objection::Blocked(_)
         | Objection::FilesUnknown(_)

@@ -7,7 +7,7 @@ use crate::{
     node_condition::ConditionReader,
 };
 use quorate_journal::JobDefinition;
-use quorate_ports::{ConditionRequest, NodeConditions};
+use quorate_ports::{ConditionRequest, NodeConditions, unread_condition};
 use quorate_ring::NodeId;
 use quorate_schedule::{
     BeforeStop, Downtime, GcGrace, GuardedStep, NodeCheck, NodeCondition, NodeFinding, NodeIntent,
@@ -124,7 +124,7 @@ impl PreflightContext<'_> {
                 let request =
                     ConditionRequest { host, member, with_history, with_obstacles, own_stop };
                 let read = reader.read(request);
-                (node, read.await.unwrap_or_else(|error| NodeCondition::unknown(&error.message)))
+                (node, read.await.unwrap_or_else(|error| unread_condition(&error)))
             });
         }
         reads.join_all().await.into_iter().collect()
@@ -230,7 +230,7 @@ fn headline(objection: &Objection) -> &'static str {
         | Objection::DowntimeUnknown(..) => {
             "the job could start Cassandra on a node that would bring deleted rows back"
         }
-        Objection::NoData(_) | Objection::DataUnknown(_) => {
+        Objection::NoData(_) | Objection::DataUnknown(_) | Objection::MachineOff(_) => {
             "the job could start Cassandra on a node that may lack its data"
         }
         Objection::StartedWithoutData(_) => "a node lacks its data",

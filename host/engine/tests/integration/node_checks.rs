@@ -97,7 +97,9 @@ fn causes_of(objection: &Objection) -> &'static [Condition] {
         Objection::Marked(_) => &[Marked],
         Objection::NoData(_) => &[Empty, DeclaredEmpty, Unmounted],
         Objection::StartedWithoutData(_) => &[Empty],
-        Objection::DataUnknown(_) | Objection::FilesUnknown(_) => &[Unreadable],
+        Objection::DataUnknown(_) | Objection::MachineOff(_) | Objection::FilesUnknown(_) => {
+            &[Unreadable]
+        }
         Objection::Blocked(_) => &[Blocked, ClosedToClients],
         Objection::CannotStart(_) => &[CertainObstacle, PossibleObstacle],
         Objection::DownTooLong(..) => &[PastGcGrace],
@@ -131,6 +133,7 @@ impl Condition {
             boot: is_harmless.then(|| "another".into()),
             has_process: (!is_harmless).then_some(matches!(step, Stop | Unmark)),
             unreadable: (self == Unreadable).then(|| "permission denied".into()),
+            is_unreachable: self == Unreadable,
             directories: self.directories(step),
             unmounted: Vec::from_iter((self == Unmounted).then(|| "/two".into())),
             may_be_empty: self == DeclaredEmpty,

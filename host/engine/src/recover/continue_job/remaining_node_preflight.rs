@@ -156,9 +156,7 @@ pub(super) async fn run_preflight(
     let found = Box::pin(context.check_conditions(&view.definition, &stopped, &conditions)).await;
     let mut messages = found.only_downtimes().warnings()?;
     let never_skipped = never_skipped(view.job.nodes(), &nodes);
-    let runs = view.job.nodes().iter();
-    let begun = runs.filter(|(_, run)| run.attempt > 0).map(|(id, _)| *id).collect();
-    let checks = PreflightChecks { conditions, never_skipped, interrupted, begun };
+    let checks = PreflightChecks { conditions, never_skipped, interrupted };
     match unchecked_joins::check(session, &view.definition, &context).await {
         Err(error) => messages.push(block_new_starts(recovery, error)?),
         Ok(warnings) => messages.extend(warnings),
