@@ -1,6 +1,7 @@
 //! `node stop` and `node start`, and the effect of the mark on other jobs and on a server.
 use crate::{
     long_down::kill_days_ago,
+    procedure_helpers::split_args,
     server::ServerEnv,
     test_env::{RunningCli, TestEnv},
 };
@@ -10,6 +11,15 @@ use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, time::Duration};
 async fn installed() -> TestEnv {
     let spec = TestEnv::installed_spec(SimRelease::V5_0_4);
     TestEnv::from_spec(SimSpec { cql: Some(CqlSpec::default()), ..spec }).await
+}
+
+/// Runs a line, and kills quorate at a step on a node. The step itself goes on.
+async fn interrupt(env: &TestEnv, line: &str, node: usize, step: &str) {
+    env.sim.hold_step(node, step);
+    let mut child = env.command(&split_args(line)).spawn().unwrap();
+    env.wait_until(|sim| sim.is_holding(node)).await;
+    child.kill().await.unwrap();
+    env.sim.release_step(node);
 }
 
 /// The server has a home of its own, so it learns of the local job only from the nodes.
@@ -78,6 +88,7 @@ async fn refill_warns_of_a_mark_and_ends_no_newer_one() {
     env.expect_line("node-stop --node @1 --reason fan", 0, "in maintenance").await;
     let asking = env.expect_line(&format!("{scrub} @1"), 4, "nobody works on the node").await;
     let job = asking.assert_stdout("(fan, by operator").job_id();
+    interrupt(&env, &go_on(job.clone()), 1, "repair").await;
     env.expect_cli(&go_on(job), 0, "its maintenance has ended").await;
 
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
@@ -102,7 +113,10 @@ async fn refill_keeps_the_mark_of_a_node_that_started_at_boot() {
     env.wait_until(|sim| sim.serves_clients(2) && sim.observed_up(0, 2) == Some(true)).await;
     env.expect_line(scrub, 4, "nobody works on the node").await;
 
-    env.expect_cli(&format!("continue {older} --yes-through delete"), 0, "done").await;
+    let go_on = format!("continue {older} --yes-through delete --allow-long-down");
+    interrupt(&env, &go_on, 2, "stop").await;
+    env.wait_until(|sim| sim.observed_up(0, 2) == Some(false)).await;
+    env.expect_cli(&go_on, 0, "run `quorate node start @2").await;
     env.expect_line("node-start --node @2", 3, "can bring deleted rows back").await;
     env.shutdown().await;
 }

@@ -8,7 +8,7 @@ use super::{
     other_job_actions::FenceConfig,
 };
 use crate::{
-    host_calls::{DriverMessage, LOCK_TRUST_MS},
+    host_calls::{DriverMessage, LOCK_TRUST_MS, OwnStops},
     journal_writer::RunnerJournal,
     node_probes::mark_store::{MarkError, MarkStore},
 };
@@ -23,6 +23,7 @@ use quorate_views::{maintenance_line, maintenance_text};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 use tokio::{sync::watch, time::timeout};
@@ -91,6 +92,8 @@ enum Removal {
 pub(super) struct MarkDuty {
     step: MarkStep,
     store: MarkStore,
+    node: NodeId,
+    own_stops: Arc<OwnStops>,
     host_id: String,
     key: String,
     started_at: u64,
@@ -206,8 +209,12 @@ impl MarkDuty {
 
     async fn remove(&self, rule: RemovalRule) -> Result<Removal, MarkError> {
         let (serial, mut mark) = self.read().await?;
+        // A node that the job had to stop may have started at boot with an empty disk, or too late.
+        // Only `node start` checks that.
+        let is_unchecked = !rule.replaces_data && self.own_stops.contains(self.node);
         // The serial of an entry is the time of its job.
-        if let Some(mut kept) = mark.take_if(|_| rule.agreed_at.is_some_and(|time| serial > time)) {
+        let stays = rule.agreed_at.is_some_and(|time| serial > time || is_unchecked);
+        if let Some(mut kept) = mark.take_if(|_| stays) {
             // The checks before a mark's removal go back to its beginning. They would take the new
             // files for those of a start with an empty disk.
             if rule.replaces_data {
@@ -285,8 +292,10 @@ impl Driver {
         } else if policy.takes_over(node, &self.definition.targets) {
             let intent = self.definition.node_intent(node);
             let replaces_data = intent.is_some_and(|intent| intent.data == DataIntent::Replaces);
-            // A node that is up may have started with an empty disk, and this run does not check.
-            (replaces_data || is_down).then_some((node, remove_agreed(replaces_data)))?
+            let first = self.definition.topology.nodes.get(node.index())?;
+            let was_down = first.status.liveness == Liveness::Down;
+            (replaces_data || was_down || is_down)
+                .then_some((node, remove_agreed(replaces_data)))?
         } else {
             // Without an impact the node stays as it is, and a start has its own check.
             (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
@@ -294,6 +303,8 @@ impl Driver {
         Some(Box::new(MarkDuty {
             step,
             store: self.mark_store()?,
+            node,
+            own_stops: self.own_stops.clone(),
             host_id: job.topology().node(subject).host_id.as_ref()?.to_string(),
             key: input.node.key.clone(),
             started_at: input.now_ms,

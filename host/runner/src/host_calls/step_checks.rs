@@ -62,6 +62,10 @@ impl OwnStops {
         Self(Mutex::new(stops))
     }
 
+    pub(crate) fn contains(&self, node: NodeId) -> bool {
+        self.lock().contains_key(&node)
+    }
+
     pub(crate) fn remove(&self, node: NodeId) {
         self.lock().remove(&node);
     }
