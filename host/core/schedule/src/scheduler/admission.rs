@@ -105,9 +105,13 @@ impl Admission<'_> {
                 !self.readmissions.awaiting().is_empty() && job.nodes()[&node].stays_out;
             let awaiting = || self.readmissions.serving(job).filter(|_| goes_first);
             awaiting().for_each(|id| outages.mark_back(guard, id));
+            let round_hold = match purpose {
+                SelectionPurpose::Explaining => job.nodes()[&node].held.as_ref(),
+                SelectionPurpose::Starting | SelectionPurpose::Predicting => stale.as_ref(),
+            };
             let guarded = || match may_start(job.topology(), guard, outages, node) {
                 Verdict::Admit => None,
-                Verdict::Hold(reason) => Some(reason),
+                Verdict::Hold(reason) => Some(unless_rounds_fail(reason, round_hold)),
             };
             let unblocks = selection.admitted.is_empty() && self.goes_before_held_runs(job, node);
             let held = match limit_hold(job, node, started, down, &occupancy) {
@@ -214,7 +218,7 @@ impl Admission<'_> {
                 let held = match may_start(job.topology(), guard, outages, node) {
                     // Only a fresh round shows whether the node was drained meanwhile.
                     Verdict::Admit => stale.clone().or_else(|| lease.clone().filter(|_| is_up)),
-                    Verdict::Hold(reason) => Some(reason),
+                    Verdict::Hold(reason) => Some(unless_rounds_fail(reason, stale.as_ref())),
                 };
                 match held {
                     Some(reason) => drop(selection.holds.insert(node, reason)),
@@ -313,6 +317,17 @@ impl Admission<'_> {
             && !self.affected.held_by_outage(self.readmissions).is_empty()
             && job.active_nodes().all(|id| self.readmissions.awaiting().contains(&id))
             && (job.policy().strategy != Strategy::Component || is_proposed())
+    }
+}
+
+/// Returns the guard's reason, or the failure of the rounds if only a round could clear that reason.
+/// The guard knows the last good round, and the node that it names may be back by now.
+fn unless_rounds_fail(reason: HoldReason, round_hold: Option<&HoldReason>) -> HoldReason {
+    match round_hold {
+        Some(failure @ HoldReason::RoundFailed(_)) if reason.cleared_by() == ClearedBy::Cluster => {
+            failure.clone()
+        }
+        _ => reason,
     }
 }
 

@@ -73,6 +73,20 @@ fn closed_connection_holds_neighbours_during_gossip_lag() {
 }
 
 #[test]
+fn failing_rounds_replace_a_reason_that_only_they_could_clear() {
+    let mut world = healthy(Policy::default());
+    world.closed.insert(THIRD);
+    world.advance(10_000);
+    world.rounds_fail = true;
+    world.advance(HOUR);
+    for node in [SECOND, THIRD] {
+        assert_eq!(hold_text(&world, node), "cannot poll the cluster: nobody answers");
+    }
+    let explained = world.job().clone().explain(world.now);
+    assert!(matches!(explained[&SECOND], HoldReason::RoundFailed(_)), "{explained:?}");
+}
+
+#[test]
 fn reopened_port_permits_nothing_without_round() {
     let mut world = healthy(Policy::default());
     world.closed.insert(THIRD);
