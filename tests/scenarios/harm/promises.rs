@@ -94,7 +94,8 @@ impl Job {
         let new_host = self.value_of("--new-host").and_then(|host| sim.index_of(host));
         match self.verb() {
             "restart" | "reboot" => down().or(unless(&was_launched, "was not restarted")),
-            "node-start" | "flatten" | "restore-node" | "scrub" => down(),
+            "node-start" | "restore-node" | "scrub" => down(),
+            "flatten" => left_down(),
             "node-stop" => unless(&|node| !serves(node) || was_launched(node), "still serves"),
             "configure" => {
                 let (key, value) = self.value_of("--set")?.split_once('=')?;
