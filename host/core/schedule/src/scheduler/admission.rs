@@ -320,7 +320,7 @@ impl Admission<'_> {
     }
 }
 
-/// Returns the guard's reason, or the failure of the rounds if only a round could clear that reason.
+/// Returns the guard's reason, or the failure of the rounds if only a round could clear it.
 /// The guard knows the last good round, and the node that it names may be back by now.
 fn unless_rounds_fail(reason: HoldReason, round_hold: Option<&HoldReason>) -> HoldReason {
     match round_hold {
