@@ -142,7 +142,8 @@ async fn runs_for_a_dead_machine_only_if_that_is_chosen_alone() {
     env.sim.power_off(dead).await;
 
     let refusal = "cannot check that it still has its data";
-    par(&env, &["touch {}"]).await.code(3).assert_stderr(refusal).assert_stderr(" alone");
+    let hint = format!("run it with --node {} alone", env.sim.address(dead));
+    par(&env, &["touch {}"]).await.code(3).assert_stderr(refusal).assert_stderr(&hint);
     env.run_cli(&["continue", &job]).await.code(3).assert_stderr(refusal);
     assert!(!has_run(dead));
     let alone = par(&env, &["--node", &env.sim.address(dead), "sh -c 'touch {}; false'"]).await;
@@ -165,6 +166,8 @@ async fn machine_that_dies_during_the_job_is_not_switched_on() {
     fs::write(directory.join("go"), "").unwrap();
     let failed = wait_for_exit(child).await.code(1).assert_stdout("switch the machine on");
     env.retry_failed(&failed).await.code(3).assert_stderr("switch the machine on");
+    let skipping = par(&env, &["--node", &nodes, "--ignore-down-nodes", "touch {}"]).await;
+    skipping.code(0).assert_stdout("1 skipped");
     assert!(!has_run(dead));
     env.shutdown().await;
 }
