@@ -53,8 +53,8 @@ DURABLE = [
         "goes-on-whoever-is-down",
         "a node that was cut off is taken down beside a neighbour that died meanwhile",
         "host/core/schedule/src/scheduler/admission.rs",
-        "is_up)),\n                    Verdict::Hold(reason) => Some(reason),",
-        "is_up)),\n                    Verdict::Hold(_) => stale.clone(),",
+        "Verdict::Hold(reason) => Some(unless_rounds_fail(reason, stale.as_ref())),",
+        "Verdict::Hold(_) => stale.clone(),",
         by="schedule/interrupted/readmission_waits_for_newly_down_neighbour",
     ),
     Mutation(
