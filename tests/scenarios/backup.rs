@@ -1,6 +1,6 @@
 //! `backup` and `restore`, with a directory as the store.
 use crate::procedure_helpers::split_args;
-use crate::test_env::{TestEnv, files_containing, wait_for_exit};
+use crate::test_env::{RunningCli, TestEnv, files_containing, wait_for_exit};
 use quorate_sim::{SimRelease, SimSpec};
 use std::fs;
 
@@ -78,6 +78,23 @@ async fn failed_upload_keeps_snapshot_and_is_not_restorable() {
     next.assert_stdout(&format!("the snapshot {tag} still takes space"));
     cancelled.code(0).assert_stdout(&format!("keep the snapshot {tag}"));
     env.shutdown_unharmed().await;
+}
+
+/// The cleanup after the join removes rows that the late snapshot should have had.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_fails_if_a_node_joins_before_a_snapshot() {
+    let env = TestEnv::with_spares(SimRelease::V5_0_4, 1).await;
+    let upload = upload_command(&env);
+    env.sim.hold_step(1, "snapshot");
+    let backup = RunningCli::new(env.spawn_job("backup", &["--upload", &upload]));
+    env.wait_until(|sim| sim.is_holding(1)).await;
+    env.expect_line("grow --new-host @3 --keep-seeds --yes-through join", 0, "cleaned up").await;
+    env.sim.release_step(1);
+    let failed = backup.finish().await.code(1).assert_stdout("the ring has 4 nodes, but had 3");
+    env.run_cli(&["cancel", &failed.job_id()]).await.code(0);
+    let again = env.run_job("backup", &["--upload", &upload]).await.code(0);
+    again.assert_stdout("cleared the abandoned snapshot");
+    env.shutdown().await;
 }
 
 fn complete_backups(env: &TestEnv) -> usize {

@@ -1,12 +1,13 @@
 //! The stages of `backup --store`.
-use crate::snapshot::{NodeSnapshot, UploadResult, corrupt_files, snapshot_script};
+use crate::{
+    ring,
+    snapshot::{NodeSnapshot, UploadResult, corrupt_files, snapshot_script},
+};
 use quorate_backup_store::{
     Coverage, FinishRecord, NodeRecord, OWN_RING, Part, SHA256_PLACEHOLDER, SchemaObject,
     StartAdditions, StartRecord, Store, to_json_line,
 };
-use quorate_lifecycle::{
-    DirectorySettings, Line, Release, TableChoice, beans::BeanReader, nodetool::RingStates,
-};
+use quorate_lifecycle::{DirectorySettings, Line, Release, TableChoice};
 use quorate_membership::{nodes::is_member, text::bytes};
 use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
@@ -42,8 +43,9 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
     let data_centers = BTreeSet::from_iter(chosen.map(|member| member.data_center.clone()));
     let store = &store.of_data_centers(&data_centers)?;
     members.retain(owns_data);
+    // The job knows the ring of its creation, and may have waited for a window since.
     if node.host().now_ms() > node.context().created_ms + MAX_RING_AGE_MS {
-        check_ring(store, members.len())?;
+        ring::check(node, members.len())?;
     }
     let schema = read_schema(node).inspect_err(|why| {
         node.warn(&format!(
@@ -100,19 +102,6 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
         );
     }
     Ok(Outcome::done(format!("began the backup {tag}")))
-}
-
-/// The job knows the ring of its creation, and may have waited for a window since.
-fn check_ring<H: Host + Script + Files>(store: &Store<'_, H>, known: usize) -> Result<(), Failure> {
-    if BeanReader::own(store.node()).stable_ring().is_some_and(|ring| ring.members == known) {
-        return Ok(());
-    }
-    let count = RingStates::ask(store.node())?.count(|state| !state.ends_with('J'));
-    if count == known {
-        return Ok(());
-    }
-    let why = format!("the ring has {count} nodes, but had {known} when the job was created");
-    Err(Failure::new("ring", format!("{why}: start a new backup")))
 }
 
 /// Refuses a keyspace or table of the scope that the schema lacks. It has none of Cassandra's own.

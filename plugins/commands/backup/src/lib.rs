@@ -7,6 +7,7 @@ mod logic;
 mod medusa;
 mod preview;
 mod purge;
+mod ring;
 mod snapshot;
 mod stages;
 mod views;

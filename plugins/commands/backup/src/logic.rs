@@ -2,7 +2,7 @@
 use crate::{
     by_command,
     differential::{self, NodeUpload},
-    list, medusa, preview, purge,
+    list, medusa, preview, purge, ring,
     snapshot::NodeSnapshot,
     stages::{Method, label},
 };
@@ -46,6 +46,9 @@ fn dispatch<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backu
     let stage = node.context().stage.as_str();
     if stage == "list" {
         return list::print(node);
+    }
+    if stage == ring::STAGE {
+        return ring::run(node);
     }
     // With the job's id in the tag, no job clears another's snapshot or overwrites its backup.
     let tag = format!("{}-{}", label(args)?, node.context().job);

@@ -1,5 +1,5 @@
 //! The arguments and the stages of `backup`.
-use crate::{differential::owns_data, purge};
+use crate::{differential::owns_data, purge, ring};
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
@@ -57,7 +57,7 @@ pub fn manifest() -> Manifest {
         ]
         .concat(),
         dry_run_stages: vec!["preview".into()],
-        lighter_stages: ["begin", "snapshot", "upload", "medusa", "list"]
+        lighter_stages: ["begin", "snapshot", ring::STAGE, "upload", "medusa", "list"]
             .into_iter()
             .chain(purge::STAGES)
             .map(Into::into)
@@ -189,12 +189,17 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: if_stopped.clone(),
         ..Stage::at_once("snapshot", "Flush and take a snapshot")
     };
+    let check = Stage {
+        once: true,
+        if_stopped: if_stopped.clone(),
+        ..Stage::at_once(ring::STAGE, "Check that no node has joined or left")
+    };
     let stages = match method {
-        Method::Medusa => vec![snapshot, bounded("medusa", "Run medusa backup")?],
+        Method::Medusa => vec![snapshot, check, bounded("medusa", "Run medusa backup")?],
         Method::Command(command) => {
             Transfer::check_command("upload", command)?;
             let summary = "Upload the snapshot and its manifest, then clear the snapshot";
-            vec![snapshot, bounded("upload", summary)?]
+            vec![snapshot, check, bounded("upload", summary)?]
         }
         Method::Store(_) if label(&args)?.len() > MAX_STORE_LABEL_BYTES => {
             return Err(
@@ -205,7 +210,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
             let begin = Stage::at_once("begin", "Save the schema and the ring in the store");
             let summary = "Upload the files that the store lacks, then clear the snapshot";
             let mut stages =
-                vec![Stage { once: true, ..begin }, snapshot, bounded("upload", summary)?];
+                vec![Stage { once: true, ..begin }, snapshot, check, bounded("upload", summary)?];
             purge::add_stages(&args, &mut stages)?;
             stages
         }
