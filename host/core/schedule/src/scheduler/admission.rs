@@ -98,6 +98,8 @@ impl Admission<'_> {
         };
         let mut started = job.state().started as usize;
         let mut holds = Vec::with_capacity(waiting.len());
+        // The journal has the present hold only of each data center's first node.
+        let mut journalled = BTreeMap::new();
         for node in waiting {
             // An interrupted node that awaits readmission waits for any node that its own command
             // may still take down. That node goes first, or they would wait for each other.
@@ -106,7 +108,9 @@ impl Admission<'_> {
             let awaiting = || self.readmissions.serving(job).filter(|_| goes_first);
             awaiting().for_each(|id| outages.mark_back(guard, id));
             let round_hold = match purpose {
-                SelectionPurpose::Explaining => job.nodes()[&node].held.as_ref(),
+                SelectionPurpose::Explaining => *journalled
+                    .entry(&job.topology().node(node).data_center)
+                    .or_insert(job.nodes()[&node].held.as_ref()),
                 SelectionPurpose::Starting | SelectionPurpose::Predicting => stale.as_ref(),
             };
             let guarded = || match may_start(job.topology(), guard, outages, node) {

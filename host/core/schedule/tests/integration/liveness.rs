@@ -19,7 +19,11 @@ fn with_monitor(mut world: World) -> World {
 
 /// Three nodes that share every range, the first of which has just been found healthy.
 fn healthy(policy: Policy) -> World {
-    let mut world = with_monitor(World::new(meshed_cluster("dc1 r1 3"), policy));
+    healthy_among("dc1 r1 3", policy)
+}
+
+fn healthy_among(layout: &str, policy: Policy) -> World {
+    let mut world = with_monitor(World::new(meshed_cluster(layout), policy));
     world.begin(None);
     while world.job().nodes()[&FIRST].healthy_at.is_none() {
         world.advance(100);
@@ -74,16 +78,16 @@ fn closed_connection_holds_neighbours_during_gossip_lag() {
 
 #[test]
 fn failing_rounds_replace_a_reason_that_only_they_could_clear() {
-    let mut world = healthy(Policy::default());
-    world.closed.insert(THIRD);
+    let mut world = healthy_among("dc1 r1 4", Policy::default());
+    world.closed.insert(NodeId(3));
     world.advance(10_000);
     world.rounds_fail = true;
     world.advance(HOUR);
+    let explained = world.job().clone().explain(world.now);
     for node in [SECOND, THIRD] {
         assert_eq!(hold_text(&world, node), "cannot poll the cluster: nobody answers");
+        assert!(matches!(explained[&node], HoldReason::RoundFailed(_)), "{explained:?}");
     }
-    let explained = world.job().clone().explain(world.now);
-    assert!(matches!(explained[&SECOND], HoldReason::RoundFailed(_)), "{explained:?}");
 }
 
 #[test]
