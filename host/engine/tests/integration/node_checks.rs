@@ -57,6 +57,7 @@ enum Condition {
     CertainObstacle = b'c',
     PossibleObstacle = b'p',
     Unreadable = b'u',
+    MachineAway = b'a',
     Blocked = b'b',
     ClosedToClients = b'x',
     Marked = b'm',
@@ -73,7 +74,7 @@ enum Condition {
 #[rustfmt::skip]
 const OF_DOWN_NODE: &[Condition] = &[
     Sound, HarmlessFacts, Marked, Empty, DeclaredEmpty, Unreadable, ClosedToClients, Blocked,
-    PastHintWindow, PastGcGrace, DowntimeUnknown, Unmounted,
+    PastHintWindow, PastGcGrace, DowntimeUnknown, Unmounted, MachineAway,
 ];
 
 #[rustfmt::skip]
@@ -97,9 +98,9 @@ fn causes_of(objection: &Objection) -> &'static [Condition] {
         Objection::Marked(_) => &[Marked],
         Objection::NoData(_) => &[Empty, DeclaredEmpty, Unmounted],
         Objection::StartedWithoutData(_) => &[Empty],
-        Objection::DataUnknown(_) | Objection::MachineOff(_) | Objection::FilesUnknown(_) => {
-            &[Unreadable]
-        }
+        Objection::DataUnknown(_) => &[Unreadable, MachineAway],
+        Objection::MachineOff(_) => &[MachineAway],
+        Objection::FilesUnknown(_) => &[Unreadable],
         Objection::Blocked(_) => &[Blocked, ClosedToClients],
         Objection::CannotStart(_) => &[CertainObstacle, PossibleObstacle],
         Objection::DownTooLong(..) => &[PastGcGrace],
@@ -109,6 +110,10 @@ fn causes_of(objection: &Objection) -> &'static [Condition] {
 }
 
 impl Condition {
+    fn hides_files(self) -> bool {
+        matches!(self, Unreadable | MachineAway)
+    }
+
     fn downtime_s(self) -> u64 {
         match self {
             PastHintWindow => 4 * HOUR_S,
@@ -132,8 +137,8 @@ impl Condition {
             locked_by: Vec::new(),
             boot: is_harmless.then(|| "another".into()),
             has_process: (!is_harmless).then_some(matches!(step, Stop | Unmark)),
-            unreadable: (self == Unreadable).then(|| "permission denied".into()),
-            is_unreachable: self == Unreadable,
+            unreadable: self.hides_files().then(|| "permission denied".into()),
+            is_unreachable: self == MachineAway,
             directories: self.directories(step),
             unmounted: Vec::from_iter((self == Unmounted).then(|| "/two".into())),
             may_be_empty: self == DeclaredEmpty,
@@ -155,7 +160,7 @@ impl Condition {
     fn directories(self, step: Step) -> Vec<DataDirectory> {
         let directory = |path: &str, age_s: Option<u64>| DataDirectory {
             path: path.into(),
-            is_configured: self != Unreadable,
+            is_configured: !self.hides_files(),
             has_data: Some(age_s.is_some()),
             oldest_age_s: age_s,
         };

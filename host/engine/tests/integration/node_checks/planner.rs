@@ -111,6 +111,9 @@ impl Planner {
                     spec["arguments"][name] = json!([value.replace("$DIR", directory)]);
                 }
                 None if part == "allow-long-down" => spec["order"][part] = json!(true),
+                None if part == "local" => {
+                    spec["place"]["here"] = json!({ "directory": directory, "nodetool": false });
+                }
                 None if part == "force" => spec[part] = json!(true),
                 None => spec["arguments"][part] = json!(true),
             }
