@@ -61,8 +61,6 @@ pub(crate) async fn note_stopped(
 #[derive(Default)]
 pub(crate) struct MarkedNodes {
     marks: BTreeMap<NodeId, MaintenanceMark>,
-    /// The commands that end them.
-    hints: Vec<String>,
     /// The reason why the marks are unknown.
     error: Option<MarkError>,
     /// `--accept-missing-leases`.
@@ -76,7 +74,6 @@ impl MarkedNodes {
         LaunchRequest { spec, command, is_dry_run, .. }: &LaunchRequest,
         (topology, hosts): (&Topology, &[NodeHost]),
         (policy, targets): (&Policy, &BTreeSet<NodeId>),
-        now: u64,
     ) -> Self {
         let mut found = Self { accepts_missing: spec.lease.accept_missing, ..Self::default() };
         let roles = CommandRoles::of(command.manifest());
@@ -93,21 +90,18 @@ impl MarkedNodes {
             return found;
         }
         match read_marks(logins, spec.login.lease_dir.as_deref(), topology, hosts).await {
-            Ok(marks) => {
-                let line = |(node, mark): (&NodeId, &MaintenanceMark)| {
-                    maintenance_line(&hosts[node.index()].key.0, mark, now)
-                };
-                found.hints = marks.iter().map(line).collect();
-                found.marks = marks;
-            }
+            Ok(marks) => found.marks = marks,
             Err(why) => found.error = Some(why),
         }
         found
     }
 
     /// Adds the marks to a refusal, which a down node may have caused.
-    pub(crate) fn explain(&self, error: EngineError) -> EngineError {
-        error.hints(&self.hints)
+    pub(crate) fn explain(&self, error: EngineError, hosts: &[NodeHost], now: u64) -> EngineError {
+        let line = |(node, mark): (&NodeId, &MaintenanceMark)| {
+            maintenance_line(&hosts[node.index()].key.0, mark, now)
+        };
+        error.hints(self.marks.iter().map(line))
     }
 
     /// Checks a new job. Returns warnings.
@@ -148,7 +142,7 @@ impl MarkedNodes {
                 EngineError::not_started(format!("the cluster cannot spare {key}: {reason}"));
             let crashed = out.difference(&marked).next().map(|node| &hosts[node.index()].key);
             let hint = crashed.map(|key| format!("to see why, run `quorate node show {key}`"));
-            return Err(self.explain(error).hints(hint));
+            return Err(self.explain(error, hosts, now).hints(hint));
         }
         if let Some(node) = others.iter().find(|id| policy.may_bring_up(topology, targets, **id)) {
             let key = &hosts[node.index()].key;
@@ -157,7 +151,7 @@ impl MarkedNodes {
                 1 => no_impact_hint(job).map(String::from),
                 _ => Some(format!("to run the job on the other nodes, add --except {key}")),
             };
-            return Err(self.explain(EngineError::not_started(what)).hints(hint));
+            return Err(self.explain(EngineError::not_started(what), hosts, now).hints(hint));
         }
         Ok(warnings)
     }

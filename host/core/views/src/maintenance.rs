@@ -32,7 +32,10 @@ pub fn maintenance_warning(
     }
     let text = maintenance_text(mark, now);
     (!job.manages_marks()).then(|| {
-        format!("{key} is {text}; this job does not wait for that, so make sure that nobody works on the node")
+        format!(
+            "{key} is {text}; this job runs despite the maintenance, so make sure that nobody \
+             works on the node"
+        )
     })
 }
 

@@ -238,9 +238,9 @@ async fn prepare_job(
         false => ring_changes::place_new_hosts(&mut found.topology, &new_hosts, &policy)?,
     }
     let (ring, now) = ((&found.topology, &hosts[..]), session.clock.wall_now());
-    let marked = MarkedNodes::read(&access.logins, request, ring, (&policy, &targets), now).await;
+    let marked = MarkedNodes::read(&access.logins, request, ring, (&policy, &targets)).await;
     ring_changes::check_changes(&found.topology, &policy, &targets, &request.roles)
-        .map_err(|error| marked.explain(error))?;
+        .map_err(|error| marked.explain(error, &hosts, now))?;
     let cluster = found.topology.cluster.as_str();
     session.components.check_policies(&*request.command, component.as_ref(), cluster)?;
     let manifest = request.command.manifest();

@@ -71,14 +71,19 @@ enum MarkStep {
 }
 
 /// The conditions of a mark's removal.
-#[derive(Clone, Copy, Default)]
-struct RemovalRule {
-    /// The run fails if the mark cannot be removed.
-    is_required: bool,
-    /// A mark that was set or extended later stays: the job's operator has not agreed to end it.
-    agreed_at: Option<u64>,
+///
+/// `agreed_at` is the time of the job. A mark that was set or extended later stays, because the
+/// job's operator has not agreed to end it.
+#[derive(Clone, Copy, PartialEq)]
+enum RemovalRule {
+    /// The run exists to remove the mark, and fails if it cannot.
+    Required,
+    /// The marked machine is no member any more, whoever works on it.
+    NodeIsGone,
     /// The job gives the node other data in place of all that it has.
-    replaces_data: bool,
+    DataIsReplaced { agreed_at: u64 },
+    /// The node keeps some of its data.
+    DataIsKept { agreed_at: u64 },
 }
 
 /// The result of a step that removes a mark.
@@ -156,7 +161,7 @@ impl MarkDuty {
                     Ok(Removal::Kept(mark)) => maintenance_line(key, &mark, self.started_at),
                     Err(why) => format!("{why}; to try again, run `quorate node start {key}`"),
                 };
-                if rule.is_required {
+                if rule == RemovalRule::Required {
                     return Ok(Outcome::failed(FAILURE_CODE, text));
                 }
                 self.journal.write_later(Record::Warning { text });
@@ -209,22 +214,27 @@ impl MarkDuty {
 
     async fn remove(&self, rule: RemovalRule) -> Result<Removal, MarkError> {
         let (serial, mut mark) = self.read().await?;
-        // A node that the job had to stop may have started at boot with an empty disk, or too late.
-        // Only `node start` checks that.
-        let is_unchecked = !rule.replaces_data && self.own_stops.contains(self.node);
         // The serial of an entry is the time of its job.
-        let stays = rule.agreed_at.is_some_and(|time| serial > time || is_unchecked);
+        let stays = match rule {
+            RemovalRule::Required | RemovalRule::NodeIsGone => false,
+            RemovalRule::DataIsReplaced { agreed_at } => serial > agreed_at,
+            // A node that the job had to stop may have started at boot with an empty disk, or too
+            // late. Only `node start` checks that.
+            RemovalRule::DataIsKept { agreed_at } => {
+                serial > agreed_at || self.own_stops.contains(self.node)
+            }
+        };
         if let Some(mut kept) = mark.take_if(|_| stays) {
             // The checks before a mark's removal go back to its beginning. They would take the new
             // files for those of a start with an empty disk.
-            if rule.replaces_data {
+            if matches!(rule, RemovalRule::DataIsReplaced { .. }) {
                 kept.since = self.journal.clock.now();
                 self.write(serial, Some(kept.clone())).await?;
             }
             return Ok(Removal::Kept(kept));
         }
         // An earlier removal may have reached too few nodes, or a silent one may have the mark.
-        if rule.is_required || serial > 0 {
+        if rule == RemovalRule::Required || serial > 0 {
             self.write(serial, None).await?;
         }
         Ok(if mark.is_some() { Removal::Ended } else { Removal::NoMark })
@@ -263,10 +273,7 @@ impl Driver {
         }
         let replacement =
             policy.change.as_ref().filter(|change| change.kind == ChangeKind::Replace);
-        let remove_agreed = |replaces_data| {
-            let agreed_at = Some(self.created_at);
-            MarkStep::Remove(RemovalRule { is_required: false, agreed_at, replaces_data })
-        };
+        let agreed_at = self.created_at;
         let (subject, step) = if roles.has(CommandRole::BeginsMaintenance) {
             let value = |role| roles.value(role, &input.context.arguments);
             let reason = value(ArgumentRole::MaintenanceReason).and_then(Value::as_str);
@@ -279,13 +286,12 @@ impl Driver {
             self.marks.begun.insert(node);
             (node, step)
         } else if roles.has(CommandRole::EndsMaintenance) {
-            (node, MarkStep::Remove(RemovalRule { is_required: true, ..RemovalRule::default() }))
+            (node, MarkStep::Remove(RemovalRule::Required))
         } else if let Some(change) = replacement {
-            // A replacement at the same address keeps the host id. Elsewhere, the old machine is
-            // no member any more, whoever works on it.
+            // A replacement at the same address keeps the host id.
             match change.dead.filter(|dead| *dead != node) {
-                Some(dead) => (dead, MarkStep::Remove(RemovalRule::default())),
-                None => (node, remove_agreed(true)),
+                Some(dead) => (dead, MarkStep::Remove(RemovalRule::NodeIsGone)),
+                None => (node, MarkStep::Remove(RemovalRule::DataIsReplaced { agreed_at })),
             }
         } else if !input.counts_as_out {
             return None;
@@ -294,8 +300,12 @@ impl Driver {
             let replaces_data = intent.is_some_and(|intent| intent.data == DataIntent::Replaces);
             let first = self.definition.topology.nodes.get(node.index())?;
             let was_down = first.status.liveness == Liveness::Down;
-            (replaces_data || was_down || is_down)
-                .then_some((node, remove_agreed(replaces_data)))?
+            let rule = match replaces_data {
+                true => RemovalRule::DataIsReplaced { agreed_at },
+                false if was_down || is_down => RemovalRule::DataIsKept { agreed_at },
+                false => return None,
+            };
+            (node, MarkStep::Remove(rule))
         } else {
             // Without an impact the node stays as it is, and a start has its own check.
             (is_down && !is_replay && policy.observes()).then_some((node, MarkStep::Respect))?
