@@ -44,7 +44,7 @@ pub use health_checks::{CheckReport, CheckRequest, HealthChecks};
 pub use jmx::{BeanError, Invoked, Jmx, JmxError, JmxFuture, JmxUnavailable, NodetoolCheck};
 pub use lease::{KnownWork, Lease, LeaseSurvey, Leases};
 pub use logins::LoginTransport;
-pub use node_conditions::{ConditionRequest, NodeConditions, unread_condition};
+pub use node_conditions::{ConditionRequest, NodeConditions, unknown_condition};
 pub use node_reports::{OwnState, SchemaReport};
 pub use outputs::{NodeOutput, OutputStream, Outputs, OutputsError};
 pub use preflight::{Preflight, ProbeRequest};

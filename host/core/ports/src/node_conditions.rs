@@ -1,5 +1,5 @@
 //! The [`NodeConditions`] port: reads what decides whether a node may be stopped or started.
-use crate::{BoxFuture, NodeHost, TransportError, TransportErrorKind};
+use crate::{BoxFuture, NodeHost, TransportError};
 use quorate_ring::{NodeId, Topology};
 use quorate_schedule::{BeforeStop, GcGrace, NodeCondition};
 use std::collections::BTreeSet;
@@ -21,9 +21,8 @@ pub struct ConditionRequest<'a> {
 }
 
 /// Returns the condition of a node whose reading has failed.
-pub fn unread_condition(error: &TransportError) -> NodeCondition {
-    use TransportErrorKind::{Disconnected, TimedOut, Unreachable};
-    let is_unreachable = matches!(error.kind, Unreachable | Disconnected | TimedOut);
+pub fn unknown_condition(error: &TransportError) -> NodeCondition {
+    let is_unreachable = error.kind.is_no_answer();
     NodeCondition { is_unreachable, ..NodeCondition::unknown(&error.message) }
 }
 

@@ -172,6 +172,19 @@ pub enum TransportErrorKind {
     Local,
 }
 
+impl TransportErrorKind {
+    /// Returns `true` if the machine does not answer, as when it is switched off.
+    pub fn is_no_answer(self) -> bool {
+        matches!(self, Self::Unreachable | Self::Disconnected | Self::TimedOut)
+    }
+
+    /// Returns `true` if the machine may be booting. It refuses connections at first, and then
+    /// logins.
+    pub fn may_be_booting(self) -> bool {
+        self.is_no_answer() || self == Self::Authentication
+    }
+}
+
 /// A failure to reach or use a node, with enough detail for the operator to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{host}: {message}")]

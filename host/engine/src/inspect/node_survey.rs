@@ -13,7 +13,7 @@ use crate::{
 use machine::{LogRequest, MachineReader};
 use quorate_ports::{
     Cluster, ClusterErrorKind, ConditionRequest, Gauge, LoginTransport, NodeConditions as _,
-    NodeHost, TransportError, TransportErrorKind,
+    NodeHost, TransportError,
 };
 use quorate_ring::Topology;
 use quorate_runner::Discovery;
@@ -154,7 +154,7 @@ impl ClusterSurvey {
         let conf_dir = self.conf_dir.as_deref().unwrap_or_default();
         let log = match MachineReader::open(RemoteShell(&*self.logins, host), conf_dir).await {
             Ok(machine) => machine.log(request).await,
-            Err(error) if is_unreachable(&error) => {
+            Err(error) if error.kind.is_no_answer() => {
                 Err(format!("its machine does not answer: {}", error.message))
             }
             Err(error) => Err(error.message),
@@ -162,11 +162,6 @@ impl ClusterSurvey {
         let log = log.unwrap_or_else(|why| NodeLog { problem: Some(why), ..NodeLog::default() });
         Ok(NodeLog { format: 1, node: host.key.0.clone(), ..log })
     }
-}
-
-fn is_unreachable(error: &TransportError) -> bool {
-    use TransportErrorKind::{Disconnected, TimedOut, Unreachable};
-    [Unreachable, Disconnected, TimedOut].contains(&error.kind)
 }
 
 struct NodeReader {
@@ -208,7 +203,7 @@ impl NodeReader {
         let machine = match MachineReader::open(shell, &self.conf_dir).await {
             Ok(machine) => machine,
             Err(error) => {
-                node.answer = match is_unreachable(&error) {
+                node.answer = match error.kind.is_no_answer() {
                     true => NodeAnswer::Unreachable(error.message),
                     false => NodeAnswer::NoLogin(error.message),
                 };

@@ -7,7 +7,7 @@ use crate::{
     node_condition::ConditionReader,
 };
 use quorate_journal::JobDefinition;
-use quorate_ports::{ConditionRequest, NodeConditions, unread_condition};
+use quorate_ports::{ConditionRequest, NodeConditions, unknown_condition};
 use quorate_ring::NodeId;
 use quorate_schedule::{
     BeforeStop, Downtime, GcGrace, GuardedStep, NodeCheck, NodeCondition, NodeFinding, NodeIntent,
@@ -124,7 +124,7 @@ impl PreflightContext<'_> {
                 let request =
                     ConditionRequest { host, member, with_history, with_obstacles, own_stop };
                 let read = reader.read(request);
-                (node, read.await.unwrap_or_else(|error| unread_condition(&error)))
+                (node, read.await.unwrap_or_else(|error| unknown_condition(&error)))
             });
         }
         reads.join_all().await.into_iter().collect()

@@ -13,9 +13,7 @@ use super::{
 use crate::machine_directory::{MachineDirectory, MachineStatus};
 use quorate_contract::Machine;
 use quorate_journal::{LogLevel, MachineCall, Record};
-use quorate_ports::{
-    CallError, MachineRequest, ProvidedMachine, ProviderError, TransportErrorKind,
-};
+use quorate_ports::{CallError, MachineRequest, ProvidedMachine, ProviderError};
 use quorate_ring::{Address, Liveness, NodeId, RingMember};
 use quorate_schedule::{JobEvent, JobMachine, MachineEvent, pick_observers};
 use serde_json::{Value, json};
@@ -108,9 +106,8 @@ impl MachineCalls {
         Ok(machine)
     }
 
-    /// Waits for SSH. A machine that boots refuses connections at first, and then the login.
+    /// Waits until the new machine accepts a login.
     async fn await_login(&self, machine: &Machine) -> Result<(), CallError> {
-        use TransportErrorKind::{Authentication, Disconnected, TimedOut, Unreachable};
         let NodeAccess { transport, clock, locator, node, .. } = &*self.access;
         let (host, until) = (locator.target(*node), clock.now() + LOGIN_TIMEOUT_MS);
         // A deleted machine may have had this address.
@@ -118,9 +115,7 @@ impl MachineCalls {
         let mut reported = None;
         loop {
             let Err(error) = transport.prepare_action(&host).await.map(drop) else { return Ok(()) };
-            let passes =
-                [Unreachable, Disconnected, TimedOut, Authentication].contains(&error.kind);
-            if !passes || clock.now() >= until || self.access.is_timed_out() {
+            if !error.kind.may_be_booting() || clock.now() >= until || self.access.is_timed_out() {
                 let why = format!("cannot log in to the new machine {}: {error}", machine.name);
                 return Err(call_error("transport", why));
             }

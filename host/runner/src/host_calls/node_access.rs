@@ -3,7 +3,7 @@ use super::{connection_release::ConnectionRelease, login_slot::LoginSlot, state:
 use crate::{action_io::output_storage::RunOutputs, locate::locator::NodeLocator};
 use quorate_ports::{
     BootId, BoxFuture, Clock, Cluster, ClusterError, NodeHost, NodetoolCheck, ReadyNode, Transport,
-    TransportError, TransportErrorKind,
+    TransportError,
 };
 use quorate_ring::{ExpectedNode, NodeId};
 use std::{sync::Arc, time::Duration};
@@ -116,17 +116,9 @@ impl NodeAccess {
             let tried = once().await;
             self.login_slot.free();
             let Err(error) = &tried else { return tried };
-            // A node that is booting, or has lost its directory service, refuses logins for a
-            // while.
-            let passes = matches!(
-                error.kind,
-                TransportErrorKind::Unreachable
-                    | TransportErrorKind::Disconnected
-                    | TransportErrorKind::TimedOut
-                    | TransportErrorKind::Authentication
-            );
             let waited = self.clock.now().saturating_sub(began);
-            if !passes
+            // A node that has lost its directory service also refuses logins for a while.
+            if !error.kind.may_be_booting()
                 || !self.state.may_be_touched()
                 || waited > RECONNECT_TIMEOUT_MS
                 || self.is_timed_out()

@@ -6,9 +6,7 @@ use crate::{
     clock_wait::sleep_until_ms,
 };
 use quorate_journal::REBOOTING_STATUS;
-use quorate_ports::{
-    ActionEnd, ActionRequest, BootId, Exit, OnLost, TransportError, TransportErrorKind,
-};
+use quorate_ports::{ActionEnd, ActionRequest, BootId, Exit, OnLost, TransportError};
 use std::{collections::BTreeMap, time::Duration};
 
 /// How long a node may stay up after its reboot action has ended, if the action has no limit of its
@@ -107,14 +105,8 @@ async fn probe_boot_id(access: &NodeAccess, reasons: &mut BTreeMap<String, u32>)
     let probed = match access.locator.locate(access.node).await {
         Ok(target) => match access.transport.prepare_action(&target).await {
             Ok(ready) => Ok(ready.boot().clone()),
-            Err(error) => match error.kind {
-                TransportErrorKind::Unreachable
-                | TransportErrorKind::Disconnected
-                | TransportErrorKind::TimedOut => {
-                    return None;
-                }
-                _ => Err(format!("{error}; {}", error.hint)),
-            },
+            Err(error) if error.kind.is_no_answer() => return None,
+            Err(error) => Err(format!("{error}; {}", error.hint)),
         },
         Err(error) => Err(error.waiting_text()),
     };

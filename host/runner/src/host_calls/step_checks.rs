@@ -15,7 +15,7 @@ use parking_lot::{Mutex, MutexGuard};
 use quorate_contract::STAYS_OUT;
 use quorate_ports::{
     ActionRequest, CallError, ClusterErrorKind, ConditionRequest, LogLevel, NodeConditions,
-    NodeHost, Outcome, unread_condition,
+    NodeHost, Outcome, unknown_condition,
 };
 use quorate_ring::NodeId;
 use quorate_schedule::{BeforeStop, GuardedStep, NodeCheck, NodeCondition, NodeIntent, Objection};
@@ -316,7 +316,7 @@ impl StepChecks {
         let member = Some((&*topology, self.access.node));
         let request = ConditionRequest { host, member, with_history, with_obstacles, own_stop };
         let read = self.access.retry_until_reached(|| self.run.config.conditions.read(request));
-        read.await.unwrap_or_else(|error| unread_condition(&error))
+        read.await.unwrap_or_else(|error| unknown_condition(&error))
     }
 
     /// Marks that cannot be read never keep down a node that the job has stopped.
