@@ -5,7 +5,7 @@ use crate::{
     server::ServerEnv,
     test_env::{RunningCli, TestEnv},
 };
-use quorate_sim::{CqlSpec, NodetoolFault, Sim, SimRelease, SimSpec};
+use quorate_sim::{CqlSpec, NodetoolFault, SimRelease, SimSpec};
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, time::Duration};
 
 async fn installed() -> TestEnv {
@@ -109,8 +109,7 @@ async fn refill_keeps_the_mark_of_a_node_that_started_at_boot() {
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
     let older = env.expect_line(scrub, 4, "nobody works on the node").await.job_id();
     env.sim.pass_time(Duration::from_hours(11 * 24)).unwrap();
-    env.sim.start_node(2);
-    env.wait_until(|sim| sim.serves_clients(2) && sim.observed_up(0, 2) == Some(true)).await;
+    env.start_by_hand(2).await;
     env.expect_line(scrub, 4, "nobody works on the node").await;
 
     let go_on = format!("continue {older} --yes-through delete --allow-long-down");
@@ -162,11 +161,7 @@ async fn node_that_starts_at_boot_still_counts_as_down() {
     let env = installed().await;
     env.kill_node(2).await;
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
-    env.sim.start_node(2);
-    let is_seen = |sim: &Sim| {
-        sim.serves_clients(2) && (0..2).all(|node| sim.observed_up(node, 2) == Some(true))
-    };
-    env.sim.wait_until(Duration::from_secs(60), is_seen).await.unwrap();
+    env.start_by_hand(2).await;
     env.expect_line("node-stop --node @1", 3, "up in dc1; @2 is in maintenance").await;
     let mut job = RunningCli::new(env.spawn_job("run", &["--command", "true"]));
     job.wait_for_line_with_all(&["waiting", "is in maintenance"]).await;

@@ -72,8 +72,7 @@ async fn mark_that_is_newer_than_the_job_stays() {
 async fn scrub_that_replaces_a_node_ends_its_maintenance() {
     let env = TestEnv::with_spares(V5_0_4, 0).await;
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
-    env.sim.start_node(2);
-    env.wait_until(|sim| sim.serves_clients(2) && sim.observed_up(0, 2) == Some(true)).await;
+    env.start_by_hand(2).await;
     let line = format!("scrub --mode replace {SCRUB_FLAGS} --yes-through replace");
     env.expect_line(&line, 0, "its maintenance has ended").await;
     env.shutdown_with_ring(&[0, 1, 2]).await;

@@ -3,7 +3,7 @@ use crate::{
     long_down::kill_days_ago,
     test_env::{RunningCli, TestEnv},
 };
-use quorate_sim::{CqlSpec, Sim, SimRelease, SimSpec};
+use quorate_sim::{CqlSpec, SimRelease, SimSpec};
 use std::{fs, path::PathBuf, time::Duration};
 
 /// Three nodes with two data directories each, whose processes are visible.
@@ -18,7 +18,10 @@ async fn cluster() -> TestEnv {
 
 /// Puts an empty disk under a node's second data directory. Returns a function that undoes it.
 fn swap_disk(env: &TestEnv, node: usize) -> impl FnOnce() + use<> {
-    let directory = env.sim.disk(node).data_directories().remove(1);
+    swap_directory(env.sim.disk(node).data_directories().remove(1))
+}
+
+fn swap_directory(directory: PathBuf) -> impl FnOnce() {
     let old = PathBuf::from(format!("{}.old", directory.display()));
     fs::rename(&directory, &old).unwrap();
     fs::create_dir(&directory).unwrap();
@@ -45,15 +48,22 @@ async fn interrupted_restart(env: &TestEnv) {
     env.wait_until(|sim| sim.observed_up(1, 2) == Some(false)).await;
 }
 
+/// Switches node 2 off while a restart gives this order to its service, and swaps a disk.
+async fn restart_that_loses_power_and_a_disk(env: &TestEnv, order: &str) -> RunningCli {
+    env.sim.hold_step(2, order);
+    let job = env.spawn_line("restart --node @2");
+    env.wait_until(|sim| sim.is_holding(2)).await;
+    env.sim.abandon_held_calls();
+    env.sim.machine_controls().power_off(2).await;
+    // A start writes files into the first directory.
+    let _ = swap_directory(env.sim.disk(2).data_directories().remove(0));
+    job
+}
+
 /// Asserts the exit code of `node show` for node 2, and a text in its output.
 async fn expect_shown(env: &TestEnv, code: i32, text: &str) {
     let show = format!("node show @2 --seed-host @0 -F {}", env.sim.ssh_config().display());
     env.expect_cli(&show, code, text).await;
-}
-
-async fn wait_until_back(env: &TestEnv, node: usize) {
-    let is_seen = |sim: &Sim| (0..3).all(|peer| sim.observed_up(peer, node) == Some(true));
-    env.wait_until(|sim| sim.serves_clients(node) && is_seen(sim)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -100,6 +110,29 @@ async fn node_that_loses_a_disk_during_the_job_is_not_started() {
     mount();
     env.expect_cli("continue last --retry-failed", 0, "1 node done").await;
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn start_that_is_lost_with_the_machine_is_checked_again() {
+    let env = cluster().await;
+    let job = restart_that_loses_power_and_a_disk(&env, "start").await;
+    env.sim.machine_controls().power_on(2).await.unwrap();
+    job.finish().await.code(1).assert_stdout("has no data files in");
+    assert!(!env.sim.is_live(2));
+    env.shutdown().await;
+}
+
+/// The files of that process make the directory look filled when the job comes to its start.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn start_at_boot_with_an_empty_disk_fails_the_restart() {
+    let env = cluster().await;
+    let job = restart_that_loses_power_and_a_disk(&env, "stop").await;
+    // The log has only whole seconds.
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    env.start_by_hand(2).await;
+    env.sim.machine_controls().power_on(2).await.unwrap();
+    job.finish().await.code(1).assert_stdout("has started with no data files in");
+    env.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -184,8 +217,7 @@ async fn copied_files_do_not_hide_a_long_downtime() {
 
     // A start at boot does not hide it either. The log has only whole seconds.
     tokio::time::sleep(Duration::from_secs(2)).await;
-    env.sim.start_node(2);
-    wait_until_back(&env, 2).await;
+    env.start_by_hand(2).await;
     env.expect_line("node-start --node @2", 3, "@2: was down for").await;
     env.expect_line("node-start --node @2 --allow-long-down", 0, "quorate repair --node @2").await;
     env.shutdown_unharmed().await;
@@ -196,8 +228,7 @@ async fn mark_stays_on_a_node_that_came_back_empty() {
     let env = cluster().await;
     env.expect_line("node-stop --node @2", 0, "in maintenance").await;
     let mount = swap_disk(&env, 2);
-    env.sim.start_node(2);
-    wait_until_back(&env, 2).await;
+    env.start_by_hand(2).await;
     let refusal = env.expect_line("node-start --node @2", 3, "has started with no data").await;
     refusal.assert_stderr(&env.with_addresses("quorate node stop @2"));
     expect_shown(&env, 0, "quorate node stop @2").await;
@@ -216,7 +247,7 @@ async fn continued_reboot_stops_a_node_that_came_back_empty() {
     job.child.kill().await.unwrap();
     let mount = swap_disk(&env, 2);
     env.sim.release_step(2);
-    wait_until_back(&env, 2).await;
+    env.wait_until_back(2).await;
     env.expect_cli("continue last", 1, "Cassandra is stopped on this node").await;
     assert!(!env.sim.serves_clients(2));
     mount();

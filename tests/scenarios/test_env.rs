@@ -211,6 +211,19 @@ impl TestEnv {
         self.sim.wait_until(Duration::from_secs(60), seen).await.unwrap();
     }
 
+    /// Starts a node without quorate, and waits until it is back.
+    pub async fn start_by_hand(&self, node: usize) {
+        self.sim.start_node(node);
+        self.wait_until_back(node).await;
+    }
+
+    /// Waits until a node serves, and all others see it as up.
+    pub async fn wait_until_back(&self, node: usize) {
+        let others = (0..self.sim.nodes().len()).filter(|other| *other != node);
+        let is_seen = |sim: &Sim| others.clone().all(|it| sim.observed_up(it, node) == Some(true));
+        self.wait_until(|sim| sim.serves_clients(node) && is_seen(sim)).await;
+    }
+
     /// Builds a command for the binary with these arguments and only the operator's environment.
     pub fn command(&self, words: &[&str]) -> Command {
         self.command_as(Path::new(quorate_fixtures::binary()), words)

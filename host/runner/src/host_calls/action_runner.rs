@@ -16,7 +16,7 @@ use super::{
     node_access::NodeAccess,
     reboot_wait::{RebootOutcome, wait_for_reboot},
     state::{ActionCall, CallStep, RunState},
-    step_checks::StepChecks,
+    step_checks::{CallTry, StepChecks},
     terminate_actions::ActionTerminator,
     unsettled_actions::UnsettledActions,
 };
@@ -247,8 +247,9 @@ impl ActionRunner {
                 return Ok(TryOutcome::NoAction(error));
             }
         }
+        let this_try = CallTry { call: input.ordinal, earlier_tries: call.tries().len() };
         if let Some(checks) = self.checks.as_ref().filter(|_| open.is_none())
-            && let Err(refusal) = Box::pin(checks.before_action(input.ordinal, work, &target)).await
+            && let Err(refusal) = Box::pin(checks.before_action(this_try, work, &target)).await
         {
             return Ok(TryOutcome::NoAction(refusal));
         }

@@ -32,6 +32,9 @@ pub(crate) const LOCK_TRUST_MS: u64 = 300_000;
 /// A reading that takes longer may have waited for its node.
 const MAX_PLAIN_READ_MS: u64 = 5_000;
 
+/// Nodes report ages in whole seconds, so a start right after a check can seem to precede it.
+const AGE_ROUNDING_MS: u64 = 2_000;
+
 const REFUSED: &str = "refused";
 
 /// The optional parts of a [`ConditionRequest`].
@@ -93,13 +96,21 @@ pub(crate) struct CheckedRun {
     pub(crate) is_warned: bool,
 }
 
+/// One try of a call. The machine may have rebooted since an earlier one, so each is checked.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct CallTry {
+    pub(super) call: u32,
+    pub(super) earlier_tries: usize,
+}
+
 /// The last check that this process has passed in the run.
 #[derive(Clone)]
 struct Passed {
     at: u64,
     suspends: u32,
-    /// The boot in which the run has stopped a serving node; `None` if it has found it down.
-    stopped_in: Option<Option<String>>,
+    boot: Option<String>,
+    /// The run has stopped a serving node, and has not found it down.
+    was_up: bool,
 }
 
 #[derive(Default)]
@@ -107,8 +118,8 @@ struct Progress {
     passed: Option<Passed>,
     /// A command may ignore a refusal, and go on to the next part of its stop.
     refusal: Option<CallError>,
-    /// The call that has passed last. It may be tried again.
-    passed_call: u32,
+    /// The try that has passed last. It comes again if it was not sent.
+    passed_try: Option<CallTry>,
     has_started: bool,
     has_rebooted: bool,
     /// The node as the run has found it, if data was missing that the command may bring back.
@@ -149,13 +160,13 @@ impl StepChecks {
         self.own_stop().filter(|_| step != ServiceStep::Start)
     }
 
-    /// Checks the action of the run's call number `call`, once that is admitted.
+    /// Checks the action of a try, once that is admitted.
     ///
     /// # Errors
     /// The action must not be sent.
     pub(super) async fn before_action(
         &self,
-        call: u32,
+        this_try: CallTry,
         work: &ActionRequest,
         host: &NodeHost,
     ) -> Result<(), CallError> {
@@ -169,7 +180,7 @@ impl StepChecks {
         let may_start = self.run.takes_down && !seems_up && may_stop_cassandra(work);
         let is_first = {
             let progress = self.progress();
-            if step.is_none() && !may_start || progress.passed_call == call {
+            if step.is_none() && !may_start || progress.passed_try == Some(this_try) {
                 return Ok(());
             }
             progress.refusal.clone().map_or(Ok(progress.passed.is_none()), Err)?
@@ -180,7 +191,7 @@ impl StepChecks {
             return Err(self.progress().refusal.insert(refusal).clone());
         }
         let mut progress = self.progress();
-        progress.passed_call = call;
+        progress.passed_try = Some(this_try);
         progress.has_started |= step == Some(ServiceStep::Start);
         progress.has_rebooted |= step == Some(ServiceStep::Reboot);
         Ok(())
@@ -205,12 +216,11 @@ impl StepChecks {
             let filled_directories = condition.lost_directories(own_stop.as_ref(), now);
             let may_start = self.run.intent.is_opaque || self.run.intent.reboots_machine;
             let is_mended = may_start && !filled_directories.is_empty();
-            self.progress().mended =
-                is_mended.then_some(BeforeStop { at: now, filled_directories });
+            let at = now.saturating_sub(AGE_ROUNDING_MS);
+            self.progress().mended = is_mended.then_some(BeforeStop { at, filled_directories });
         }
-        let stopped_in = is_up.then_some(condition.boot);
-        self.progress().passed =
-            Some(Passed { at: now, suspends: self.link.suspends(), stopped_in });
+        let (suspends, boot) = (self.link.suspends(), condition.boot);
+        self.progress().passed = Some(Passed { at: now, suspends, boot, was_up: is_up });
         Ok(())
     }
 
@@ -221,21 +231,26 @@ impl StepChecks {
             let progress = self.progress();
             (progress.passed.clone().filter(|it| it.suspends == suspends), progress.has_rebooted)
         };
-        let parts = Parts { with_history: passed.is_none() || has_rebooted, with_obstacles: false };
+        let with_history = passed.is_none() || has_rebooted;
+        let parts = Parts { with_history, with_obstacles: false };
         let mut condition = self.read(host, parts, own_stop.as_ref()).await;
+        // After a reboot that nobody has ordered, Cassandra may have filled an empty disk.
+        let is_same_boot = passed.as_ref().is_some_and(|passed| passed.boot == condition.boot);
+        if !with_history && !is_same_boot && !condition.is_unreachable {
+            condition = self.read(host, HISTORY, own_stop.as_ref()).await;
+        }
         let now = self.access.clock.now();
         // `node stop` cannot see the lock of a node that is away.
         let is_locked = now < began + MAX_PLAIN_READ_MS
-            && passed.as_ref().is_some_and(|passed| {
-                passed.stopped_in.as_ref() == Some(&condition.boot)
-                    && now < passed.at + LOCK_TRUST_MS
-            });
+            && is_same_boot
+            && passed.as_ref().is_some_and(|it| it.was_up && now < it.at + LOCK_TRUST_MS);
         if !is_locked || !self.run.has_lock || has_rebooted {
             self.add_mark(&mut condition, own_stop.is_some()).await?;
         }
         let may_be_long = passed.is_none() && !self.was_handed_over();
         self.judge(GuardedStep::Start, &condition, may_be_long, now).await?;
-        self.progress().passed = passed.or(Some(Passed { at: now, suspends, stopped_in: None }));
+        let found_down = Passed { at: now, suspends, boot: condition.boot, was_up: false };
+        self.progress().passed = passed.or(Some(found_down));
         Ok(())
     }
 
@@ -265,8 +280,9 @@ impl StepChecks {
     }
 
     async fn after_mending(&self, host: &NodeHost, before: &BeforeStop) -> Result<(), CallError> {
-        let now = self.access.clock.now();
         let condition = self.read(host, HISTORY, Some(before)).await;
+        // The ages in the condition count back from the end of the reading.
+        let now = self.access.clock.now();
         let lost = condition.lost_directories(Some(before), now);
         match lost.is_empty() || condition.is_declared_new(&lost) {
             true => Ok(()),
@@ -358,7 +374,8 @@ impl StepChecks {
         let key = locator.target(*node).key;
         let is_warned =
             self.run.is_warned || matches!(step, GuardedStep::Stop | GuardedStep::Unmark);
-        for finding in findings.iter().filter(|_| !is_warned) {
+        // The preflight may have seen another disk, or none.
+        for finding in findings.iter().filter(|it| !is_warned || it.objection.means_lost_data()) {
             self.warn(finding_warning(finding, &key.0, now));
         }
         Ok(())
