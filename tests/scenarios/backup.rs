@@ -86,7 +86,9 @@ async fn backup_fails_if_a_node_joins_before_a_snapshot() {
     let env = TestEnv::with_spares(SimRelease::V5_0_4, 1).await;
     let upload = upload_command(&env);
     env.sim.hold_step(1, "snapshot");
-    let backup = RunningCli::new(env.spawn_job("backup", &["--upload", &upload]));
+    // With this flag, the job reads the topology again and learns of the new node.
+    let words = ["--upload", &upload, "--ignore-down-nodes"];
+    let backup = RunningCli::new(env.spawn_job("backup", &words));
     env.wait_until(|sim| sim.is_holding(1)).await;
     env.expect_line("grow --new-host @3 --keep-seeds --yes-through join", 0, "cleaned up").await;
     env.sim.release_step(1);

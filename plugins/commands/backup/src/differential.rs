@@ -8,13 +8,13 @@ use quorate_backup_store::{
     StartAdditions, StartRecord, Store, to_json_line,
 };
 use quorate_lifecycle::{DirectorySettings, Line, Release, TableChoice};
-use quorate_membership::{nodes::is_member, text::bytes};
+use quorate_membership::text::bytes;
 use quorate_node_data::{
     BackupManifest, FileList, Origin, STORE_FORMAT, Transfer, answer, part_name,
 };
 use quorate_sdk::{
-    BackupReport, Backups, Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, NodeFacts,
-    Nodetool, Outcome, Replicas, Results, Script,
+    BackupReport, Backups, Call, Cql, Failure, Files, Host, NODETOOL_CALL, Node, Nodetool, Outcome,
+    Replicas, Results, Script,
 };
 use std::collections::BTreeSet;
 
@@ -23,11 +23,6 @@ const RECORDS: &str = include_str!("records.sh");
 const ALWAYS: [&str; 2] = ["system_auth", "system_schema"];
 /// An older ring is compared with Cassandra's before the backup begins.
 const MAX_RING_AGE_MS: u64 = 60_000;
-
-/// Returns `false` for a node that is still joining, and so owns no data.
-pub(crate) fn owns_data(node: &NodeFacts) -> bool {
-    is_member(node) && !node.state.0.ends_with('J')
-}
 
 /// Records in the store that the backup has begun, with the ring and the schema.
 pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
@@ -42,7 +37,7 @@ pub(crate) fn begin<H: Host + Script + Files + Cql + Backups>(
     let chosen = members.iter().filter(|member| targets.contains(&member.key));
     let data_centers = BTreeSet::from_iter(chosen.map(|member| member.data_center.clone()));
     let store = &store.of_data_centers(&data_centers)?;
-    members.retain(owns_data);
+    members.retain(ring::owns_data);
     // The job knows the ring of its creation, and may have waited for a window since.
     if node.host().now_ms() > node.context().created_ms + MAX_RING_AGE_MS {
         ring::check(node, members.len())?;

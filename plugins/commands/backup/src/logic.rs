@@ -153,7 +153,7 @@ fn run_with_store<H: Host + Nodetool + Replicas + Script + Files + Cql + Backups
     match node.context().stage.as_str() {
         "begin" => differential::begin(store, &tag, label(args)?, &scope),
         stage if purge::STAGES.contains(&stage) => purge::run(store, args, &tag),
-        stage if !differential::owns_data(node.facts()) => {
+        stage if !ring::owns_data(node.facts()) => {
             let end = if stage == "upload" {
                 differential::finish_node(store, &tag, None, &[])?
             } else {

@@ -1,5 +1,5 @@
 //! The stage of a dry run, which changes nothing on the node or in the store.
-use crate::{differential::owns_data, snapshot::NodeSnapshot, stages::Method, views::add_views};
+use crate::{ring::owns_data, snapshot::NodeSnapshot, stages::Method, views::add_views};
 use quorate_backup_store::check_restores;
 use quorate_lifecycle::TableChoice;
 use quorate_membership::text;

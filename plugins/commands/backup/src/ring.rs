@@ -1,19 +1,28 @@
-//! Checks that the ring is still the one that the job knows.
+//! Checks that no node has joined the ring since the job was created.
 //!
 //! After a join, a cleanup removes rows from the old nodes. A later snapshot of those lacks them,
 //! and the new node is no target.
-use crate::differential::owns_data;
 use quorate_lifecycle::{beans::BeanReader, nodetool::RingStates};
-use quorate_sdk::{Failure, Host, Node, Outcome, Remedy, Script};
+use quorate_membership::nodes::is_member;
+use quorate_sdk::{Failure, Host, Node, NodeFacts, Outcome, Remedy, Script};
+use std::collections::BTreeSet;
 
-/// The name of the stage that follows the snapshots.
+/// The name of the stage that follows the snapshots of a whole ring.
 pub(crate) const STAGE: &str = "ring";
+
+/// Returns `false` for a node that is still joining, and so owns no data.
+pub(crate) fn owns_data(node: &NodeFacts) -> bool {
+    is_member(node) && !node.state.0.ends_with('J')
+}
 
 /// Runs [`STAGE`]. A Cassandra that has died since its snapshot does not hold the uploads back.
 pub(crate) fn run<H: Host + Script>(node: &Node<H>) -> Result<Outcome, Failure> {
-    let known = node.host().topology()?.nodes.into_iter().filter(owns_data).count();
-    match count_members(node, known) {
-        Ok(count) => compare(count, known).map(|()| Outcome::done("the ring is the same")),
+    // The host may have read the topology again, but the targets stay the same.
+    let targets = BTreeSet::from_iter(node.context().targets.iter().flatten());
+    let nodes = node.host().topology()?.nodes;
+    let known = nodes.iter().filter(|it| owns_data(it) && targets.contains(&it.key)).count();
+    match count_members(node) {
+        Ok(count) => compare(count, known).map(|()| Outcome::done("no node has joined")),
         Err(failure) => {
             node.warn(&format!(
                 "cannot read the ring; if a node has joined since the job began, make a new \
@@ -24,20 +33,21 @@ pub(crate) fn run<H: Host + Script>(node: &Node<H>) -> Result<Outcome, Failure> 
     }
 }
 
-/// Refuses a ring in which the number of nodes that own data is not `known`.
+/// Refuses a ring in which more than `known` nodes own data.
 pub(crate) fn check<H: Host + Script>(node: &Node<H>, known: usize) -> Result<(), Failure> {
-    compare(count_members(node, known)?, known)
+    compare(count_members(node)?, known)
 }
 
-fn count_members<H: Host + Script>(node: &Node<H>, known: usize) -> Result<usize, Failure> {
-    if BeanReader::own(node).stable_ring().is_some_and(|ring| ring.members == known) {
-        return Ok(known);
+fn count_members<H: Host + Script>(node: &Node<H>) -> Result<usize, Failure> {
+    match BeanReader::own(node).stable_ring() {
+        Some(ring) => Ok(ring.members),
+        None => Ok(RingStates::ask(node)?.count(|state| !state.ends_with('J'))),
     }
-    Ok(RingStates::ask(node)?.count(|state| !state.ends_with('J')))
 }
 
+/// A smaller ring loses no rows, and `nodetool status` hides a dead node during its replacement.
 fn compare(count: usize, known: usize) -> Result<(), Failure> {
-    if count == known {
+    if count <= known {
         return Ok(());
     }
     let why = format!(
@@ -45,4 +55,14 @@ fn compare(count: usize, known: usize) -> Result<(), Failure> {
          miss rows. Cancel this job, and start a new backup"
     );
     Err(Failure::new("ring", why).with_remedy(Remedy::NewJob))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_larger_ring_is_refused() {
+        assert_eq!([2, 3, 4].map(|count| compare(count, 3).is_ok()), [true, true, false]);
+    }
 }

@@ -1,5 +1,5 @@
 //! The arguments and the stages of `backup`.
-use crate::{differential::owns_data, purge, ring};
+use crate::{purge, ring};
 use quorate_backup_store::StoreOptions;
 use quorate_lifecycle::check_tag;
 use quorate_node_data::Transfer;
@@ -137,7 +137,7 @@ impl<'a> Method<'a> {
 /// Returns a note if some nodes that own data are no targets.
 fn partial_note(context: &PlanContext) -> Option<ResultNote> {
     let targets = BTreeSet::from_iter(&context.targets);
-    let members = || context.nodes.iter().filter(|node| owns_data(node));
+    let members = || context.nodes.iter().filter(|node| ring::owns_data(node));
     let (some, all) =
         (members().filter(|node| targets.contains(&node.key)).count(), members().count());
     (some < all)
@@ -189,17 +189,18 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: if_stopped.clone(),
         ..Stage::at_once("snapshot", "Flush and take a snapshot")
     };
-    let check = Stage {
-        once: true,
-        if_stopped: if_stopped.clone(),
-        ..Stage::at_once(ring::STAGE, "Check that no node has joined or left")
-    };
-    let stages = match method {
-        Method::Medusa => vec![snapshot, check, bounded("medusa", "Run medusa backup")?],
+    let mut stages = vec![snapshot];
+    // A partial backup promises no row, and never leads to a purge.
+    if partial_note(context).is_none() {
+        let check = Stage::at_once(ring::STAGE, "Check that no node has joined the ring");
+        stages.push(Stage { once: true, if_stopped: if_stopped.clone(), ..check });
+    }
+    match method {
+        Method::Medusa => stages.push(bounded("medusa", "Run medusa backup")?),
         Method::Command(command) => {
             Transfer::check_command("upload", command)?;
             let summary = "Upload the snapshot and its manifest, then clear the snapshot";
-            vec![snapshot, check, bounded("upload", summary)?]
+            stages.push(bounded("upload", summary)?);
         }
         Method::Store(_) if label(&args)?.len() > MAX_STORE_LABEL_BYTES => {
             return Err(
@@ -209,11 +210,10 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         Method::Store(_) => {
             let begin = Stage::at_once("begin", "Save the schema and the ring in the store");
             let summary = "Upload the files that the store lacks, then clear the snapshot";
-            let mut stages =
-                vec![Stage { once: true, ..begin }, snapshot, check, bounded("upload", summary)?];
+            stages.insert(0, Stage { once: true, ..begin });
+            stages.push(bounded("upload", summary)?);
             purge::add_stages(&args, &mut stages)?;
-            stages
         }
-    };
+    }
     Ok(PlanDocument { stages })
 }

@@ -123,7 +123,7 @@ fn medusa_uploads_the_common_snapshot_if_it_can() {
     for calls in [new, old] {
         let (host, given) = (Scripted::new(calls), [("tool".into(), json!("medusa"))]);
         let context = PlanContext { arguments: given.into(), ..Default::default() };
-        for stage in plan(&context).unwrap().stages {
+        for stage in plan(&context).unwrap().stages.iter().filter(|stage| !stage.once) {
             run(&host.node_in(&stage.name, "UN"), &args([("tool", json!("medusa"))])).unwrap();
         }
         assert_eq!(host.backup_reports(), [BackupReport::Made { complete: true }]);
@@ -260,7 +260,7 @@ fn plan_names_the_snapshot_and_missing_nodes() {
             targets: targets.iter().map(|key| key.to_string()).collect(),
             ..Default::default()
         };
-        plan(&context).unwrap().stages.remove(1)
+        plan(&context).unwrap().stages.pop().unwrap()
     };
     assert_eq!(upload(&["a", "b"]).notes, []);
     assert_eq!(
