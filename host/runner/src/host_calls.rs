@@ -88,7 +88,7 @@ use quorate_contract::{Condition, CqlRows, NodeFacts, ResultNote, WaitResult};
 use quorate_journal::{CallAnswer, CallRequest, JobCall, LogLevel, Record, coverage::JobStores};
 use quorate_ports::{
     ActionOutcome, ActionRequest, BackupHistory, BoxFuture, CallError, CqlCall, CqlStatements,
-    HostCalls, JmxAnswer, JmxCall, ProgressCount,
+    HostCalls, JmxAnswer, JmxCall, ProgressCount, TransportError,
 };
 use quorate_ring::NodeId;
 use repair_calls::RepairCalls;
@@ -139,6 +139,14 @@ pub(crate) struct NodeCalls {
 
 fn call_error(code: &str, message: String) -> CallError {
     CallError::Other { code: code.into(), message }
+}
+
+fn transport_error(error: &TransportError) -> CallError {
+    let text = match error.hint.as_str() {
+        "" => error.to_string(),
+        hint => format!("{error} ({hint})"),
+    };
+    call_error("transport", text)
 }
 
 fn to_json(answer: impl serde::Serialize) -> Result<Value, CallError> {

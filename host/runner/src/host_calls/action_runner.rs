@@ -18,6 +18,7 @@ use super::{
     state::{ActionCall, CallStep, RunState},
     step_checks::{CallTry, StepChecks},
     terminate_actions::ActionTerminator,
+    transport_error,
     unsettled_actions::UnsettledActions,
 };
 use crate::{
@@ -76,17 +77,8 @@ enum TryOutcome {
 
 impl TryOutcome {
     fn not_started(action: ActionId, error: &TransportError) -> Self {
-        let error_text = match error.hint.as_str() {
-            "" => error.to_string(),
-            hint => format!("{error} ({hint})"),
-        };
         let close = ActionClose::NotStarted(error.to_string());
-        Self::Ended {
-            action,
-            close,
-            end: Err(call_error("transport", error_text)),
-            completed: None,
-        }
+        Self::Ended { action, close, end: Err(transport_error(error)), completed: None }
     }
 }
 

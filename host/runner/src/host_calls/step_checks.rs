@@ -9,6 +9,7 @@ use super::{
     driver_link::DriverLink,
     node_access::NodeAccess,
     service_steps::{ServiceStep, service_step},
+    transport_error,
 };
 use crate::MarkStore;
 use parking_lot::{Mutex, MutexGuard};
@@ -234,10 +235,17 @@ impl StepChecks {
         let with_history = passed.is_none() || has_rebooted;
         let parts = Parts { with_history, with_obstacles: false };
         let mut condition = self.read(host, parts, own_stop.as_ref()).await;
-        // After a reboot that nobody has ordered, Cassandra may have filled an empty disk.
         let is_same_boot = passed.as_ref().is_some_and(|passed| passed.boot == condition.boot);
-        if !with_history && !is_same_boot && !condition.is_unreachable {
-            condition = self.read(host, HISTORY, own_stop.as_ref()).await;
+        if condition.is_unreachable {
+            // Otherwise the start would wait for the machine, and reach it without a check.
+            self.access.connect(host).await.map_err(|error| transport_error(&error))?;
+        }
+        // After a reboot that nobody has ordered, Cassandra may have filled an empty disk.
+        if condition.is_unreachable || !with_history && !is_same_boot {
+            let again = self.read(host, HISTORY, own_stop.as_ref()).await;
+            if !again.is_unreachable {
+                condition = again;
+            }
         }
         let now = self.access.clock.now();
         // `node stop` cannot see the lock of a node that is away.

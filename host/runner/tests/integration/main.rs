@@ -30,4 +30,5 @@ mod returning_node;
 mod ring_changes;
 mod rounds;
 mod stale_rounds;
+mod step_checks;
 mod windows;
