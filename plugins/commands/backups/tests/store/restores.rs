@@ -11,7 +11,7 @@ pub(crate) fn site_with_backup() -> Site {
             mkdir -p d1/$table; echo $table >d1/$table/nb-1-big-Data.db; echo toc >d1/$table/nb-1-big-TOC.txt
         done
         printf 'Keyspace : shop\n\t\tTable: carts\nKeyspace : system_auth\n\t\tTable: roles\n' >tables
-        echo 'cd "$HOME"; case $1 in ring) printf "192.0.2.1 r Up Normal ? %s\n" 7 -5 ;; tablestats) cat tables ;; *) cat "$9"/*Data.db >>jmx; cat answer ;; esac' >'bin/{quorate:nodetool}'
+        echo 'cd "$HOME"; case $1 in ring) printf "192.0.2.1 r Up Normal ? %s\n" 7 -5 ;; tablestats) cat tables ;; status) ;; *) cat "$9"/*Data.db >>jmx; cat answer ;; esac' >'bin/{quorate:nodetool}'
         echo 'cd "$HOME"; cat "$6"/*Data.db >>streamed; cat answer' >bin/sstableloader
         sed -i '1i#!/bin/sh' bin/*; chmod +x bin/*; echo null >answer"#);
     site.backup("1", json!({})).unwrap();
