@@ -114,6 +114,13 @@ struct Passed {
     was_up: bool,
 }
 
+/// A node just before its start.
+struct StartReading {
+    condition: NodeCondition,
+    /// The machine has answered at once, and has not rebooted since the last check.
+    has_stayed: bool,
+}
+
 #[derive(Default)]
 struct Progress {
     passed: Option<Passed>,
@@ -226,16 +233,38 @@ impl StepChecks {
     }
 
     async fn before_start(&self, host: &NodeHost) -> Result<(), CallError> {
-        let (own_stop, began, suspends) =
-            (self.own_stop(), self.access.clock.now(), self.link.suspends());
+        let (is_own, suspends) = (self.own_stop().is_some(), self.link.suspends());
         let (passed, has_rebooted) = {
             let progress = self.progress();
             (progress.passed.clone().filter(|it| it.suspends == suspends), progress.has_rebooted)
         };
+        let StartReading { mut condition, has_stayed } =
+            self.read_before_start(host, passed.as_ref(), has_rebooted).await?;
+        let now = self.access.clock.now();
+        // `node stop` cannot see the lock of a node that is away.
+        let is_locked = has_stayed
+            && passed.as_ref().is_some_and(|it| it.was_up && now < it.at + LOCK_TRUST_MS);
+        if !is_locked || !self.run.has_lock || has_rebooted {
+            self.add_mark(&mut condition, is_own).await?;
+        }
+        let may_be_long = passed.is_none() && !self.was_handed_over();
+        self.judge(GuardedStep::Start, &condition, may_be_long, now).await?;
+        let found_down = Passed { at: now, suspends, boot: condition.boot, was_up: false };
+        self.progress().passed = passed.or(Some(found_down));
+        Ok(())
+    }
+
+    async fn read_before_start(
+        &self,
+        host: &NodeHost,
+        passed: Option<&Passed>,
+        has_rebooted: bool,
+    ) -> Result<StartReading, CallError> {
+        let (own_stop, began) = (self.own_stop(), self.access.clock.now());
         let with_history = passed.is_none() || has_rebooted;
         let parts = Parts { with_history, with_obstacles: false };
         let mut condition = self.read(host, parts, own_stop.as_ref()).await;
-        let is_same_boot = passed.as_ref().is_some_and(|passed| passed.boot == condition.boot);
+        let is_same_boot = passed.is_some_and(|passed| passed.boot == condition.boot);
         if condition.is_unreachable {
             // Otherwise the start would wait for the machine, and reach it without a check.
             self.access.connect(host).await.map_err(|error| transport_error(&error))?;
@@ -247,19 +276,8 @@ impl StepChecks {
                 condition = again;
             }
         }
-        let now = self.access.clock.now();
-        // `node stop` cannot see the lock of a node that is away.
-        let is_locked = now < began + MAX_PLAIN_READ_MS
-            && is_same_boot
-            && passed.as_ref().is_some_and(|it| it.was_up && now < it.at + LOCK_TRUST_MS);
-        if !is_locked || !self.run.has_lock || has_rebooted {
-            self.add_mark(&mut condition, own_stop.is_some()).await?;
-        }
-        let may_be_long = passed.is_none() && !self.was_handed_over();
-        self.judge(GuardedStep::Start, &condition, may_be_long, now).await?;
-        let found_down = Passed { at: now, suspends, boot: condition.boot, was_up: false };
-        self.progress().passed = passed.or(Some(found_down));
-        Ok(())
+        let has_stayed = is_same_boot && self.access.clock.now() < began + MAX_PLAIN_READ_MS;
+        Ok(StartReading { condition, has_stayed })
     }
 
     /// Replaces a success that the node's condition contradicts.
