@@ -60,6 +60,18 @@ fn compare(count: usize, known: usize) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_sdk::testing::{Scripted, exit, facts, topology};
+
+    #[test]
+    fn unreadable_ring_is_warned_of() {
+        let host = Scripted::new([
+            ("topology", topology([facts("UN")])),
+            ("script [] {quorate:nodetool}", exit(1, "Connection refused")),
+        ]);
+        assert_eq!(run(&host.node("UN")), Ok(Outcome::done("the ring was not checked")));
+        assert!(host.lines().iter().any(|line| line.starts_with("warn: cannot read the ring")));
+        host.assert_finished();
+    }
 
     #[test]
     fn only_a_larger_ring_is_refused() {
