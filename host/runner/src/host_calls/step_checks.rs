@@ -16,10 +16,12 @@ use parking_lot::{Mutex, MutexGuard};
 use quorate_contract::STAYS_OUT;
 use quorate_ports::{
     ActionRequest, CallError, ClusterErrorKind, ConditionRequest, LogLevel, NodeConditions,
-    NodeHost, Outcome, unknown_condition,
+    NodeHost, Outcome, TransportError, unknown_condition,
 };
 use quorate_ring::NodeId;
-use quorate_schedule::{BeforeStop, GuardedStep, NodeCheck, NodeCondition, NodeIntent, Objection};
+use quorate_schedule::{
+    BeforeStop, GuardedStep, NodeCheck, NodeCondition, NodeFinding, NodeIntent, Objection,
+};
 use quorate_views::{finding_warning, objection_hints, objection_text};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -263,19 +265,23 @@ impl StepChecks {
         let (own_stop, began) = (self.own_stop(), self.access.clock.now());
         let with_history = passed.is_none() || has_rebooted;
         let parts = Parts { with_history, with_obstacles: false };
-        let mut condition = self.read(host, parts, own_stop.as_ref()).await;
-        let is_same_boot = passed.is_some_and(|passed| passed.boot == condition.boot);
-        if condition.is_unreachable {
+        let mut read = self.try_read(host, parts, own_stop.as_ref()).await;
+        let is_same_boot = passed.zip(read.as_ref().ok()).is_some_and(|(a, b)| a.boot == b.boot);
+        let is_away = read.as_ref().is_err_and(|error| error.kind.may_be_booting());
+        if is_away {
             // Otherwise the start would wait for the machine, and reach it without a check.
             self.access.connect(host).await.map_err(|error| transport_error(&error))?;
         }
         // After a reboot that nobody has ordered, Cassandra may have filled an empty disk.
-        if condition.is_unreachable || !with_history && !is_same_boot {
-            let again = self.read(host, HISTORY, own_stop.as_ref()).await;
-            if !again.is_unreachable {
-                condition = again;
-            }
+        if is_away || !with_history && !is_same_boot {
+            read = self.try_read(host, HISTORY, own_stop.as_ref()).await.or(read);
         }
+        // A failed reading never keeps down a node that the job has stopped.
+        if let (Err(error), Some(_)) = (&read, own_stop) {
+            let objection = Objection::DataUnknown(error.message.clone());
+            self.warn_of(&NodeFinding { objection, refuses: false });
+        }
+        let condition = read.unwrap_or_else(|error| unknown_condition(&error));
         let has_stayed = is_same_boot && self.access.clock.now() < began + MAX_PLAIN_READ_MS;
         Ok(StartReading { condition, has_stayed })
     }
@@ -347,18 +353,21 @@ impl StepChecks {
         own.is_err_and(|error| error.kind == ClusterErrorKind::Stopped)
     }
 
+    async fn read(&self, host: &NodeHost, parts: Parts, own: Option<&BeforeStop>) -> NodeCondition {
+        self.try_read(host, parts, own).await.unwrap_or_else(|error| unknown_condition(&error))
+    }
+
     /// Waits for a node that is away in the middle of its command, as its action would.
-    async fn read(
+    async fn try_read(
         &self,
         host: &NodeHost,
         Parts { with_history, with_obstacles }: Parts,
         own_stop: Option<&BeforeStop>,
-    ) -> NodeCondition {
+    ) -> Result<NodeCondition, TransportError> {
         let topology = self.access.locator.topology();
         let member = Some((&*topology, self.access.node));
         let request = ConditionRequest { host, member, with_history, with_obstacles, own_stop };
-        let read = self.access.retry_until_reached(|| self.run.config.conditions.read(request));
-        read.await.unwrap_or_else(|error| unknown_condition(&error))
+        self.access.retry_until_reached(|| self.run.config.conditions.read(request)).await
     }
 
     /// Marks that cannot be read never keep down a node that the job has stopped.
@@ -397,14 +406,18 @@ impl StepChecks {
         if let Some(finding) = findings.iter().find(|finding| finding.refuses) {
             return Err(self.refusal(&finding.objection));
         }
-        let key = locator.target(*node).key;
         let is_warned =
             self.run.is_warned || matches!(step, GuardedStep::Stop | GuardedStep::Unmark);
         // The preflight may have seen another disk, or none.
         for finding in findings.iter().filter(|it| !is_warned || it.objection.means_lost_data()) {
-            self.warn(finding_warning(finding, &key.0, now));
+            self.warn_of(finding);
         }
         Ok(())
+    }
+
+    fn warn_of(&self, finding: &NodeFinding) {
+        let key = self.access.locator.target(self.access.node).key;
+        self.warn(finding_warning(finding, &key.0, self.access.clock.now()));
     }
 
     fn warn(&self, text: String) {
