@@ -99,6 +99,24 @@ async fn backup_fails_if_a_node_joins_before_a_snapshot() {
     env.shutdown().await;
 }
 
+/// With `--ignore-down-nodes`, the job learns that a target has finished joining.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_fails_if_a_join_ends_before_a_snapshot() {
+    let env = TestEnv::with_spares(SimRelease::V5_0_4, 1).await;
+    env.sim.stall_streams(3);
+    env.sim.start_join(3, "dc1", "rack1");
+    env.wait_until(|sim| sim.is_stalled(3) && sim.observed_up(0, 3) == Some(true)).await;
+    env.sim.hold_step(1, "snapshot");
+    let words = ["--upload", &upload_command(&env), "--ignore-down-nodes"];
+    let backup = RunningCli::new(env.spawn_job("backup", &words));
+    env.wait_until(|sim| sim.is_holding(1)).await;
+    env.sim.resume_streams(3);
+    env.wait_until(|sim| sim.serves_clients(3)).await;
+    env.sim.release_step(1);
+    backup.finish().await.code(1).assert_stdout("the ring has 4 nodes, but had 3");
+    env.shutdown().await;
+}
+
 fn complete_backups(env: &TestEnv) -> usize {
     files_containing(&env.home.path().join("store"), "\"schema-versions\"").len()
 }

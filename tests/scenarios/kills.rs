@@ -25,9 +25,9 @@ const KILL_POINTS: &[(&str, &str)] = &[
     ),
     ("upgrade --back", "check back:help settle"),
     ("repair", "check repair:repair repair:repair"),
-    ("backup", "snapshot:snapshot ring upload:help upload:clearsnapshot"),
+    ("backup", "snapshot:snapshot ring-2 upload:help upload:clearsnapshot"),
     ("restore", "check:snapshot download tables statements load:import clear"),
-    ("backup --store", "begin snapshot:snapshot ring upload:help"),
+    ("backup --store", "begin snapshot:snapshot ring-2 upload:help"),
     (
         "restore --store",
         "check:snapshot download:help tables:snapshot statements load:import clear",

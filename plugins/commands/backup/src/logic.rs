@@ -47,8 +47,8 @@ fn dispatch<H: Host + Nodetool + Replicas + Script + Shell + Files + Cql + Backu
     if stage == "list" {
         return list::print(node);
     }
-    if stage == ring::STAGE {
-        return ring::run(node);
+    if let Some(known) = ring::planned_size(stage) {
+        return ring::run(node, known);
     }
     // With the job's id in the tag, no job clears another's snapshot or overwrites its backup.
     let tag = format!("{}-{}", label(args)?, node.context().job);

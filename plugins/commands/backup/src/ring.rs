@@ -4,10 +4,9 @@
 //! and the new node is no target.
 use quorate_lifecycle::{beans::BeanReader, nodetool::RingStates};
 use quorate_membership::nodes::is_member;
-use quorate_sdk::{Failure, Host, Node, NodeFacts, Outcome, Remedy, Script};
-use std::collections::BTreeSet;
+use quorate_sdk::{Failure, Host, Node, NodeFacts, Outcome, PlanContext, Remedy, Script, Stage};
 
-/// The name of the stage that follows the snapshots of a whole ring.
+/// The beginning of the name of the [`stage`].
 pub(crate) const STAGE: &str = "ring";
 
 /// Returns `false` for a node that is still joining, and so owns no data.
@@ -15,12 +14,21 @@ pub(crate) fn owns_data(node: &NodeFacts) -> bool {
     is_member(node) && !node.state.0.ends_with('J')
 }
 
-/// Runs [`STAGE`]. A Cassandra that has died since its snapshot does not hold the uploads back.
-pub(crate) fn run<H: Host + Script>(node: &Node<H>) -> Result<Outcome, Failure> {
-    // The host may have read the topology again, but the targets stay the same.
-    let targets = BTreeSet::from_iter(node.context().targets.iter().flatten());
-    let nodes = node.host().topology()?.nodes;
-    let known = nodes.iter().filter(|it| owns_data(it) && targets.contains(&it.key)).count();
+/// Plans the stage that follows the snapshots. Its name ends with the size of the ring, because the
+/// host may read the topology again before the stage.
+pub(crate) fn stage(context: &PlanContext) -> Stage {
+    let known = context.nodes.iter().filter(|node| owns_data(node)).count();
+    let name = format!("{STAGE}-{known}");
+    Stage { once: true, ..Stage::at_once(&name, "Check that no node has joined the ring") }
+}
+
+/// Returns the size of the ring in the name of a [`stage`], or `None` for another name.
+pub(crate) fn planned_size(name: &str) -> Option<usize> {
+    name.strip_prefix(STAGE)?.strip_prefix('-')?.parse().ok()
+}
+
+/// Runs the [`stage`]. A Cassandra that has died since its snapshot does not hold the uploads back.
+pub(crate) fn run<H: Host + Script>(node: &Node<H>, known: usize) -> Result<Outcome, Failure> {
     match count_members(node) {
         Ok(count) => compare(count, known).map(|()| Outcome::done("no node has joined")),
         Err(failure) => {
@@ -60,15 +68,12 @@ fn compare(count: usize, known: usize) -> Result<(), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_sdk::testing::{Scripted, exit, facts, topology};
+    use quorate_sdk::testing::{Scripted, exit};
 
     #[test]
     fn unreadable_ring_is_warned_of() {
-        let host = Scripted::new([
-            ("topology", topology([facts("UN")])),
-            ("script [] {quorate:nodetool}", exit(1, "Connection refused")),
-        ]);
-        assert_eq!(run(&host.node("UN")), Ok(Outcome::done("the ring was not checked")));
+        let host = Scripted::new([("script [] {quorate:nodetool}", exit(1, "Connection refused"))]);
+        assert_eq!(run(&host.node("UN"), 3), Ok(Outcome::done("the ring was not checked")));
         assert!(host.lines().iter().any(|line| line.starts_with("warn: cannot read the ring")));
         host.assert_finished();
     }

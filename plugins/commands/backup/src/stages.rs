@@ -189,12 +189,8 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
         if_stopped: if_stopped.clone(),
         ..Stage::at_once("snapshot", "Flush and take a snapshot")
     };
-    let mut stages = vec![snapshot];
-    // A partial backup promises no row, and never leads to a purge.
-    if partial_note(context).is_none() {
-        let check = Stage::at_once(ring::STAGE, "Check that no node has joined the ring");
-        stages.push(Stage { once: true, if_stopped: if_stopped.clone(), ..check });
-    }
+    let check = Stage { if_stopped: if_stopped.clone(), ..ring::stage(context) };
+    let mut stages = vec![snapshot, check];
     match method {
         Method::Medusa => stages.push(bounded("medusa", "Run medusa backup")?),
         Method::Command(command) => {

@@ -251,8 +251,8 @@ fn next_backup_clears_only_snapshots_of_closed_jobs() {
 }
 
 #[test]
-fn plan_names_the_snapshot_and_missing_nodes() {
-    let upload = |targets: &[&str]| {
+fn plan_names_the_snapshot_the_ring_and_missing_nodes() {
+    let stages = |targets: &[&str]| {
         let nodes = [("a", "UN"), ("b", "DN"), ("c", "UJ")];
         let context = PlanContext {
             arguments: [("upload".into(), json!("x"))].into(),
@@ -260,8 +260,11 @@ fn plan_names_the_snapshot_and_missing_nodes() {
             targets: targets.iter().map(|key| key.to_string()).collect(),
             ..Default::default()
         };
-        plan(&context).unwrap().stages.pop().unwrap()
+        plan(&context).unwrap().stages
     };
+    // A backup of some nodes can replace an older one too.
+    assert_eq!(stages(&["a", "c"])[1].name, "ring-2");
+    let upload = |targets: &[&str]| stages(targets).pop().unwrap();
     assert_eq!(upload(&["a", "b"]).notes, []);
     assert_eq!(
         upload(&["a", "c"]).notes,
