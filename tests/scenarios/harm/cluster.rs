@@ -53,12 +53,13 @@ impl Cluster {
         fs::create_dir(self.store()).unwrap();
         fs::copy(sim.install_script().unwrap(), home.join("install")).unwrap();
         let case = |node| {
-            let service = sim.home(node).with_file_name("bin").join("service");
-            format!("{}) service={} ;;\n", sim.address(node), service.display())
+            let (address, home) = (sim.address(node), sim.home(node));
+            let service = home.with_file_name("bin").join("service");
+            format!("{address}) home={} service={} ;;\n", home.display(), service.display())
         };
         let cases = String::from_iter((0..=sim.nodes().len()).map(case));
-        // The simulator ends the processes that work in its directory.
-        let restart = "cd ${service%/*} && $service cassandra stop && $service cassandra start";
+        // In the node's home, the script ends when the machine does, as an SSH session would.
+        let restart = "cd $home && $service cassandra stop && $service cassandra start";
         write_script(&home.join("restart"), &format!("case $1 in\n{cases}esac\n{restart}"));
     }
 
