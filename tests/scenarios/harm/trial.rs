@@ -272,12 +272,12 @@ impl Trial {
     fn silence_of_a_wait(&self, index: usize) -> Duration {
         let invocation = &self.invocations[index];
         let is_held = |held: &HeldStep| held.index == index && self.sim().is_holding(held.node);
+        let says_so = invocation.says_that_it_waits();
+        let says_why = || says_so && self.judge.names_its_cause(self.sim(), invocation);
         match self.held.as_ref().is_some_and(is_held) {
             true => SILENCES[0],
-            false if self.is_patient && !self.judge.names_its_cause(self.sim(), invocation) => {
-                PATIENCE
-            }
-            false if invocation.says_that_it_waits() => SILENCES[1],
+            false if self.is_patient && !says_why() => PATIENCE,
+            false if says_so => SILENCES[1],
             false => SILENCES[2],
         }
     }
