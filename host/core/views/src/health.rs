@@ -131,11 +131,16 @@ impl HealthView<'_> {
         lines.join("\n")
     }
 
-    /// Names the nodes that have dropped the most messages; `None` if no count was read.
+    /// Names the nodes that have dropped the most messages, and says why counts are missing.
+    /// Returns `None` if no node was asked.
     fn dropped_line(&self) -> Option<String> {
         let nodes = self.health.nodes.iter();
         let mut counts =
             Vec::from_iter(nodes.filter_map(|(id, it)| Some((it.dropped_messages?, *id))));
+        let why = self.health.nodes.values().find_map(|it| it.why_dropped_is_unknown.as_ref());
+        if counts.is_empty() {
+            return why.map(|why| format!("dropped messages were not read: {why}"));
+        }
         counts.sort_by_key(|(count, _)| Reverse(*count));
         let most = counts.iter().filter(|(count, _)| *count > 0);
         let most = Vec::from_iter(most.map(|(count, id)| format!("{count} on {}", self.key(*id))));
@@ -144,7 +149,8 @@ impl HealthView<'_> {
             0 => String::new(),
             count => format!("; unknown on {}", counted(count, "node")),
         };
-        (!counts.is_empty()).then(|| format!("dropped messages since the start: {found}{unread}"))
+        let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
+        Some(format!("dropped messages since the start: {found}{unread}{why}"))
     }
 
     fn key(&self, node: NodeId) -> &str {
@@ -232,6 +238,23 @@ mod tests {
         let keys = &["a", "b", "c", "d"].map(|name| NodeKey(name.into()));
         let line = HealthView { topology, keys, health, notes: &[], at: 0 }.dropped_line().unwrap();
         assert!(line.ends_with(": 70 on c, 2 on b; unknown on 1 node"), "{line}");
+    }
+
+    #[test]
+    fn unread_dropped_messages_have_their_cause() {
+        let topology = &quorate_fixtures::ClusterFixture::new("dc1 r1 2").topology();
+        let keys = &["a", "b"].map(|name| NodeKey(name.into()));
+        let line = |dropped_messages: Option<u64>, why: Option<&str>| {
+            let first = NodeHealth { dropped_messages, ..NodeHealth::default() };
+            let why_dropped_is_unknown = why.map(String::from);
+            let second = NodeHealth { why_dropped_is_unknown, ..NodeHealth::default() };
+            let nodes = [(NodeId(0), first), (NodeId(1), second)].into();
+            let health = &ClusterHealth { nodes, ..ClusterHealth::default() };
+            HealthView { topology, keys, health, notes: &[], at: 0 }.dropped_line()
+        };
+        assert_eq!(line(None, None), None);
+        assert_eq!(line(None, Some("no JMX")).unwrap(), "dropped messages were not read: no JMX");
+        assert!(line(Some(0), Some("no JMX")).unwrap().ends_with("unknown on 1 node (no JMX)"));
     }
 
     #[test]
