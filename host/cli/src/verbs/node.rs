@@ -78,7 +78,7 @@ pub(crate) async fn print_log(
         let what = if has_time { "has no such lines in that time" } else { what };
         eprint_line(&format!("quorate: {file} {what}"));
     }
-    first.gaps().iter().filter(|_| has_time).for_each(|gap| eprint_line(&format!("note: {gap}")));
+    first.gaps(has_time).iter().for_each(|gap| eprint_line(&format!("note: {gap}")));
     let (mut position, mut has_failed, mut signals) =
         (first.position, false, SignalReceiver::new());
     while args.follow && has_reader() {

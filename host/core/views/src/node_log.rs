@@ -16,6 +16,9 @@ pub struct NodeLog {
     pub lines: Vec<String>,
     /// The number of earlier lines that were searched and match, but were left out.
     pub earlier: u64,
+    /// The size limit of an answer has left fewer lines than were asked for.
+    #[serde(default)]
+    pub cut_by_size: bool,
     /// The age in seconds of the oldest line that was searched, if older ones were asked for.
     #[serde(default)]
     pub searched_seconds: Option<u64>,
@@ -26,12 +29,18 @@ pub struct NodeLog {
 }
 
 impl NodeLog {
-    /// Returns the reasons why lines of the wanted time may be missing.
-    pub fn gaps(&self) -> Vec<String> {
-        let left_out = (self.earlier > 0).then(|| {
+    /// Returns the reasons why wanted lines may be missing. `has_time` is `true` if the request
+    /// asked for all lines since a time, and not only for the last ones.
+    pub fn gaps(&self, has_time: bool) -> Vec<String> {
+        let left_out = if self.cut_by_size {
+            let lines = counted(self.lines.len(), "line");
+            Some(format!("cut to the last {lines} by a size limit that all selected nodes share"))
+        } else if has_time && self.earlier > 0 {
             let lines = counted(self.earlier as usize, "earlier line");
-            format!("{lines} left out; raise --lines to see more")
-        });
+            Some(format!("{lines} left out; raise --lines to see more"))
+        } else {
+            None
+        };
         let searched = self.searched_seconds.map(|seconds| {
             let time = duration(seconds.saturating_mul(1000));
             format!("only the last {time} were searched: at most 64 MiB, and no rotated file")
@@ -40,11 +49,11 @@ impl NodeLog {
     }
 }
 
-/// Renders the logs of several nodes, each under its name. `with_gaps` adds [`NodeLog::gaps`].
-pub fn node_logs_text(logs: &[NodeLog], with_gaps: bool) -> String {
+/// Renders the logs of several nodes, each under its name and with its [`NodeLog::gaps`].
+pub fn node_logs_text(logs: &[NodeLog], has_time: bool) -> String {
     let (mut lines, mut quiet) = (Vec::new(), 0);
     for log in logs {
-        let gaps = log.gaps().into_iter().filter(|_| with_gaps).map(|gap| format!("note: {gap}"));
+        let gaps = log.gaps(has_time).into_iter().map(|gap| format!("note: {gap}"));
         let problem = log.problem.iter().map(|why| format!("error: {why}"));
         let own = Vec::from_iter(log.lines.iter().cloned().chain(gaps).chain(problem));
         match own.is_empty() {
@@ -73,6 +82,19 @@ pub fn safe_log_line(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cut_by_size_is_noted_without_a_time() {
+        let text = |cut_by_size, has_time| {
+            let (node, lines) = ("a".into(), vec!["x".into()]);
+            let log = NodeLog { node, lines, earlier: 7, cut_by_size, ..NodeLog::default() };
+            node_logs_text(&[log], has_time)
+        };
+        assert_eq!(text(false, false), "==> a <==\nx");
+        assert!(text(false, true).contains("note: 7 earlier lines left out; raise --lines"));
+        assert!(text(true, false).contains("note: cut to the last 1 line by a size limit"));
+        assert_eq!(text(true, true), text(true, false));
+    }
 
     #[test]
     fn hides_passwords_and_control_characters() {

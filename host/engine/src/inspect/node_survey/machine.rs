@@ -185,8 +185,8 @@ impl<S: NodeShell> MachineReader<S> {
         let after = request.after.as_deref().and_then(|position| position.split_once('-'));
         let numbers = |(inode, offset): (&str, &str)| inode.parse().ok().zip(offset.parse().ok());
         let (inode, offset): (u64, u64) = after.and_then(numbers).unwrap_or_default();
-        let lines = request.lines.clamp(1, LogRequest::MAX_LINES);
-        let [lines, inode, offset] = [lines, inode, offset].map(|number| number.to_string());
+        let most = request.lines.clamp(1, LogRequest::MAX_LINES);
+        let [lines, inode, offset] = [most, inode, offset].map(|number| number.to_string());
         let level = if request.only_warnings { "warnings" } else { "all" };
         let mut log = NodeLog { file: Some(file.clone()), ..NodeLog::default() };
         let since = request.since_s.map(|seconds| seconds.to_string()).unwrap_or_default();
@@ -202,6 +202,7 @@ impl<S: NodeShell> MachineReader<S> {
                 _ => {}
             }
         }
+        log.cut_by_size = log.earlier > 0 && (log.lines.len() as u64) < most;
         Ok(log)
     }
 }

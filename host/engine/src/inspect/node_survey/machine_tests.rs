@@ -131,7 +131,12 @@ fn log_is_limited_by_its_share_and_needs_dates_for_a_time() {
     let root = tempfile::tempdir().unwrap();
     let machine = machine(root.path(), &[(LOG, &format!("WARN  {:999}\n", "x").repeat(50))]);
     let request = LogRequest { lines: 50, only_warnings: false, since_s: None, after: None };
-    assert_eq!(block_on(machine.log(&request, 3000)).unwrap().earlier, 38);
+    let read = |lines, node_count| {
+        let request = LogRequest { lines, ..request.clone() };
+        let log = block_on(machine.log(&request, node_count)).unwrap();
+        (log.earlier, log.cut_by_size)
+    };
+    assert_eq!([read(50, 3000), read(5, 3000), read(60, 1)], [(38, true), (45, false), (0, false)]);
     let recent = LogRequest { since_s: Some(60), ..request };
     assert!(block_on(machine.log(&recent, 1)).unwrap_err().contains("no dates"));
 }
