@@ -94,7 +94,8 @@ fn list_text(tokens: &[Received<Token>], now: u64) -> String {
             Vec::from_iter(token.labels.iter().map(|(key, value)| format!("{key}={value}")));
         let expires = match token.expires.as_ref().and_then(Timestamp::to_ms) {
             None => "never".into(),
-            Some(at) if at <= now => "EXPIRED".into(),
+            // With the time of day, the cell would be wrapped on a page of the usual width.
+            Some(at) if at <= now => format!("{:.10} EXPIRED", time_cell(&token.expires)),
             Some(_) if token.suspended == Some(true) => {
                 format!("{} SUSPENDED", time_cell(&token.expires))
             }
@@ -151,7 +152,7 @@ mod tests {
             list_text(&tokens.map(received), 86_400_000),
             "TOKEN  ROLE      CLUSTERS  COMMANDS  SHELL  CQL  STRESS  CERTIFICATE  MADE BY  EXPIRES (UTC)\n\
              admin  admin     all       all       yes    yes  no      no           -        never\n\
-             ci     operator  env=test  repair    no     no   no      yes          ann      EXPIRED"
+             ci     operator  env=test  repair    no     no   no      yes          ann      1970-01-02 EXPIRED"
         );
     }
 
