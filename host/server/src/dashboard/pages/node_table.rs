@@ -13,7 +13,7 @@ use crate::{
     requests::readings,
 };
 use maud::{Markup, html};
-use quorate_views::{NodeReading, NodeReport, bytes_text};
+use quorate_views::{NodeAnswer, NodeReading, NodeReport, bytes_text};
 use std::cmp::Reverse;
 
 const ID: &str = "loads";
@@ -84,6 +84,20 @@ fn snapshot_bytes(node: &NodeReading) -> Option<u64> {
     node.snapshots.as_ref().map(|all| all.own_bytes)
 }
 
+/// Returns the reason why a reading has no disk.
+fn why_no_disk(node: &NodeReading) -> String {
+    if let NodeAnswer::Unreachable(why) = &node.answer {
+        format!("the machine does not answer: {why}")
+    } else if let NodeAnswer::NoLogin(why) = &node.answer {
+        format!("the login fails: {why}")
+    } else if let Some(directory) = node.missing_directories.first() {
+        format!("cannot find {directory}")
+    } else {
+        // The disks are read first, so their failure is the first note.
+        node.notes.first().cloned().unwrap_or_else(|| "`df` shows no disk".into())
+    }
+}
+
 fn table(status: &ClusterStatus<'_>, report: &NodeReport, query: &Fields) -> Markup {
     let order = query.trimmed("sort").unwrap_or(DEFAULT_ORDER);
     let nodes = sorted(&report.nodes, order);
@@ -120,7 +134,9 @@ fn row(status: &ClusterStatus<'_>, node: &NodeReading) -> Markup {
                     Some(disk) => {
                         (disk_bar(disk)) span.muted { ", " (bytes_text(disk.free_bytes)) " free" }
                     },
-                    None => span.mark.warn { "not read" },
+                    None => {
+                        span.mark.warn { "not read" } small { (sentence(&why_no_disk(node))) }
+                    },
                 }
             }
             td data-label="snapshots" { (size(snapshot_bytes(node))) }
@@ -144,5 +160,18 @@ mod tests {
             [node("a", Some(9), None), node("b", None, Some(1)), node("c", Some(2), Some(8))];
         let names = |order| String::from_iter(sorted(&nodes, order).iter().map(|it| &*it.name));
         assert_eq!([names("load"), names("disk")], ["acb", "cba"]);
+    }
+
+    #[test]
+    fn unread_disk_has_its_cause() {
+        let mut node = NodeReading::default();
+        node.notes.push("the disks are unknown: no file".into());
+        assert_eq!(why_no_disk(&node), "the disks are unknown: no file");
+        node.missing_directories.push("/data".into());
+        assert_eq!(why_no_disk(&node), "cannot find /data");
+        node.answer = NodeAnswer::NoLogin("no key".into());
+        assert_eq!(why_no_disk(&node), "the login fails: no key");
+        node.answer = NodeAnswer::Unreachable("no route".into());
+        assert_eq!(why_no_disk(&node), "the machine does not answer: no route");
     }
 }
