@@ -105,7 +105,7 @@ fn replicas(count: u32) -> Calls {
 }
 
 fn listed(tables: &str) -> Calls {
-    let row = |name: &str| format!("{} 1 0 0\n", name.replace('.', " "));
+    let row = |name: &str| format!("{} 1 0 0 0 0 0\n", name.replace('.', " "));
     vec![("script [] {quorate:nodetool}", printed(&String::from_iter(tables.lines().map(row))))]
 }
 

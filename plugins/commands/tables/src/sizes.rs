@@ -81,7 +81,8 @@ mod tests {
     use quorate_sdk::testing::{BEGIN_OF_2026, Reply, Scripted, exit, printed};
 
     fn read_with(history: Reply) -> (Vec<TableSize>, Vec<String>) {
-        let stats = printed("shop carts 10 0 0\nshop orders 500 0 0 7 8 9\nother t 9 0 0\n");
+        let stats =
+            printed("shop carts 10 0 0 0 0 0\nshop orders 500 0 0 7 8 9\nother t 9 0 0 0 0 0\n");
         let facts = quorate_sdk::testing::facts("UN");
         let cluster = Scripted::default().node("UN").context().cluster.clone();
         let id = digest(&format!("{cluster} {} {:?}", facts.address, facts.host_id));

@@ -109,8 +109,9 @@ impl TableStats {
     }
 
     fn parse(row: &[&str]) -> Option<Self> {
-        let [keyspace, name, bytes, percent, twcs, ref rest @ ..] = *row else { return None };
-        let number = |index: usize| rest.get(index).map_or(Some(0), |text| text.parse().ok());
+        let [keyspace, name, bytes, percent, twcs, sstables, partition, tombstones] = *row else {
+            return None;
+        };
         let percent = percent.parse().ok().filter(|percent| (0.0..=100.0).contains(percent));
         Some(Self {
             keyspace: keyspace.into(),
@@ -118,9 +119,9 @@ impl TableStats {
             bytes: bytes.parse().ok()?,
             percent_repaired: percent.unwrap_or(0.0),
             is_twcs: twcs == "1",
-            sstables: number(0)?,
-            max_partition_bytes: number(1)?,
-            max_tombstones: number(2)?,
+            sstables: sstables.parse().ok()?,
+            max_partition_bytes: partition.parse().ok()?,
+            max_tombstones: tombstones.parse().ok()?,
         })
     }
 }

@@ -59,7 +59,9 @@ fn excluded_tables_are_recorded_and_views_stay() {
 
 #[test]
 fn twcs_without_cql_needs_5_0_or_warns() {
-    let stats = |twcs| vec![(TABLESTATS, printed(&format!("shop a 1 0 0\nshop b 1 0 {twcs}\n")))];
+    let stats = |twcs| {
+        vec![(TABLESTATS, printed(&format!("shop a 1 0 0 0 0 0\nshop b 1 0 {twcs} 0 0 0\n")))]
+    };
     let calls =
         [no_cql(TABLES), stats(1), one_segment("nodetool repair -full -st 0 -et 100 shop a")];
     repair(json!({"skip-twcs": true}), &calls).0.unwrap();
@@ -89,7 +91,7 @@ fn largest_replica_decides_the_size() {
     repair(json!({"segments": null}), &[sizes(0, 4096), halves()]).0.unwrap();
     let given = json!({"segments": null, "segment-size": "2G"});
     repair(given, &[sizes(4096, 1), one_segment(ALL)]).0.unwrap();
-    let stats = vec![(TABLESTATS, printed("shop a 4294967296 90 0\n"))];
+    let stats = vec![(TABLESTATS, printed("shop a 4294967296 90 0 0 0 0\n"))];
     repair(json!({"segments": null}), &[no_cql(SIZES), stats, halves()]).0.unwrap();
 }
 

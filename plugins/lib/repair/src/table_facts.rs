@@ -205,7 +205,7 @@ mod tests {
             let host = Scripted::new([
                 (list, bean_names(&["d:keyspace=shop,name=n"])),
                 ("jmx read d:keyspace=shop,name=n Value", attribute_values(&[size])),
-                ("script [] {quorate:nodetool}", printed("shop carts 9 0 0")),
+                ("script [] {quorate:nodetool}", printed("shop carts 9 0 0 0 0 0")),
             ]);
             let sizes = own_sizes(&host.node("UN").with_jmx(), false).unwrap();
             assert_eq!((sizes[0].keyspace.as_str(), sizes[0].bytes), ("shop", expected));

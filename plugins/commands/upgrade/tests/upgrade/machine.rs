@@ -186,7 +186,7 @@ impl Script for MockNode {
         request: &Request,
     ) -> Result<Finished, CallError> {
         if String::from_utf8_lossy(text).contains("tablestats") {
-            return Ok(self.execute("echo shop t 4 0 0", &[], request));
+            return Ok(self.execute("echo shop t 4 0 0 0 0 0", &[], request));
         }
         Ok(self.execute(&String::from_utf8_lossy(text), words, request))
     }

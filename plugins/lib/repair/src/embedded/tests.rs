@@ -12,7 +12,7 @@ const GIB: u64 = 1 << 30;
 const RECALL: &str = "script [] job,n1 main/p 1767225600000";
 
 fn stats(bytes: u64) -> (&'static str, Reply) {
-    ("script [] {quorate:nodetool}", printed(&format!("shop t {bytes} 0 0\n")))
+    ("script [] {quorate:nodetool}", printed(&format!("shop t {bytes} 0 0 0 0 0\n")))
 }
 
 fn shown(call: &'static str, state: &str) -> (&'static str, Reply) {
@@ -233,7 +233,8 @@ fn large_keyspace_is_grouped_only_with_the_own_list_of_tables() {
 
 #[test]
 fn chosen_table_is_sized_without_its_neighbours() {
-    let sizes = (stats(0).0, printed(&format!("shop t {} 0 0\nshop u {} 0 0", 2 * GIB, 99 * GIB)));
+    let table_rows = format!("shop t {} 0 0 0 0 0\nshop u {} 0 0 0 0 0", 2 * GIB, 99 * GIB);
+    let sizes = (stats(0).0, printed(&table_rows));
     let start = vec![ring(true, "a"), sizes, keyspaces(), json_reply("ranges shop", one_range())];
     let segment = good("nodetool repair -full -st 0 -et 100 shop t");
     let calls = [start, left(one_range()), segment, nothing_left()];
