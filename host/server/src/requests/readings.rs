@@ -5,7 +5,7 @@ use crate::{
     problem::Problem,
     state::State,
 };
-use quorate_contract::{ArgumentKind, ArgumentRole, Manifest, Purpose};
+use quorate_contract::{ArgumentKind, ArgumentRole, Manifest, Offer, Purpose};
 use quorate_engine::{ClusterSurvey, EngineError, JobPreview, LogRequest};
 use quorate_fleet::{ArgumentInput, Cluster, Refusal, TaskRequest};
 use quorate_journal::coverage::{ClusterHistory, JobStores, StoreListing};
@@ -164,14 +164,24 @@ async fn dry_run(
     Box::pin(specs::preview(&session, spec, true)).await
 }
 
+fn offer_value(offer: &Offer, name: &str) -> Option<String> {
+    offer.values().find(|(own, _)| *own == name).map(|(_, text)| text.to_owned())
+}
+
+/// Returns `true` if the command has this offer, and only reads with the offer's arguments.
+pub(crate) fn offer_only_reads(command: &Manifest, purpose: Purpose) -> bool {
+    command.help.offer(purpose).is_some_and(|offer| {
+        Consequence::before_plan(command, |name| offer_value(offer, name)).is_read_only()
+    })
+}
+
 /// Returns `None` unless the command has this offer, only reads for it, and has its store.
 fn reading_request(cluster: &Cluster, command: &Manifest, purpose: Purpose) -> Option<TaskRequest> {
     let (offer, roles) = (command.help.offer(purpose)?, CommandRoles::of(command));
     if let Some(store) = roles.argument(ArgumentRole::Store) {
         cluster.spec.saved_argument(&command.name, &roles, store)?;
     }
-    let value =
-        |name: &str| offer.values().find(|(own, _)| *own == name).map(|(_, text)| text.to_owned());
+    let value = |name: &str| offer_value(offer, name);
     let arguments = command.arguments.iter().filter_map(|argument| {
         let text = value(&argument.name)?;
         let input = match argument.kind == ArgumentKind::Flag {
@@ -187,7 +197,7 @@ fn reading_request(cluster: &Cluster, command: &Manifest, purpose: Purpose) -> O
     let without = saved.filter(|key| filters.iter().any(|role| roles.argument_has(key, *role)));
     let without = without.filter(|key| value(key).is_none()).cloned().collect();
     let request = TaskRequest { command: name, arguments, without, ..TaskRequest::default() };
-    Consequence::before_plan(command, value).is_read_only().then_some(request)
+    offer_only_reads(command, purpose).then_some(request)
 }
 
 async fn read_store(state: Arc<State>, cluster: Cluster) -> Result<Arc<BackupList>, Problem> {

@@ -13,7 +13,6 @@ use crate::{
 use maud::{Markup, html};
 use quorate_contract::{CommandRole, FieldContent, Manifest, Purpose};
 use quorate_fleet::{Cluster, Token};
-use quorate_spec::Consequence;
 use std::sync::Arc;
 
 /// A cluster, with the commands that the user may run on it.
@@ -100,12 +99,7 @@ impl ClusterPage {
         purpose: Purpose,
         values: Values<'_>,
     ) -> Markup {
-        let only_reads = |command: &Manifest| {
-            command.help.offer(purpose).is_some_and(|offer| {
-                let value = |name: &str| Some(offer.values().find(|own| own.0 == name)?.1.into());
-                Consequence::before_plan(command, value).is_read_only()
-            })
-        };
+        let only_reads = |command: &Manifest| readings::offer_only_reads(command, purpose);
         match self.link(only_reads, Some(purpose), values) {
             Some(link) => html! {
                 button form="act" formaction=(link.replacen('?', "/read?", 1)) { (label) } " "
