@@ -50,7 +50,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
         html! { a href={ "/schedules" (query_string([("cluster", name)])) } { "Schedules" } };
     let body = html! {
         (page.heading(html! { h1 { "Backups of " (name) } }, buttons))
-        (tabs(name, "/backups"))
+        (tabs(&page.cluster, "Backups"))
         #notices {
             @if let Some((all, read_at)) = reading.value.as_ref().filter(|_| is_current) {
                 (disagreement(all, *read_at, &history))

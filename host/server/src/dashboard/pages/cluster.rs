@@ -78,7 +78,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 }
             }
         }
-        (tabs(name, ""))
+        (tabs(cluster, "Overview"))
         #notices { (notices(context, status)) (findings_notice(context, &fleet, Some(name))) }
         (tiles(status))
         (cluster_nodes::details(status, selected, now))

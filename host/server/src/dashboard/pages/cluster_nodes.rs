@@ -1,8 +1,8 @@
 //! The nodes of a cluster: by data center and rack, and one of them in detail.
-use super::token_ring;
+use super::{cluster_parts::node_path, token_ring};
 use crate::dashboard::{
     cluster_status::{ClusterStatus, NodeStatus, latency_text},
-    fields::{path, query_string},
+    fields::query_string,
     widgets::{Badge, Tone, card, legend, notice, relative, sentence},
 };
 use maud::{Markup, html};
@@ -106,7 +106,7 @@ pub(super) fn render(status: &ClusterStatus<'_>, selected: &str) -> Markup {
 /// Renders the selected node; nothing if the cluster has no such node.
 pub(super) fn details(status: &ClusterStatus<'_>, address: &str, now: u64) -> Markup {
     let Some(node) = status.nodes.get(address) else { return html! {} };
-    let page = path(&["clusters", &status.cluster.name, "nodes", address]);
+    let page = node_path(status.cluster, address);
     let links = html! {
         .summary {
             (node.badge())

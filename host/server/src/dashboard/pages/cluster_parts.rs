@@ -1,4 +1,5 @@
 //! The parts that the pages of a cluster's nodes, backups and repairs share.
+use super::cluster_coverage::{backups_path, repairs_path};
 use crate::{
     dashboard::{
         fields::path,
@@ -29,16 +30,25 @@ fn has_role(command: &Manifest, role: CommandRole) -> bool {
     command.roles.as_ref().is_some_and(|roles| roles.contains(&role))
 }
 
-/// Renders the links between a cluster's pages. `current` is the last part of the page's path.
-pub(super) fn tabs(cluster: &str, current: &str) -> Markup {
-    let own = path(&["clusters", cluster]);
-    let pages = [("", "Overview"), ("/backups", "Backups"), ("/repairs", "Repairs")];
+pub(super) fn node_path(cluster: &Cluster, address: &str) -> String {
+    path(&["clusters", &cluster.name, "nodes", address])
+}
+
+pub(super) fn refresh_path(cluster: &Cluster) -> String {
+    path(&["clusters", &cluster.name, "refresh"])
+}
+
+/// Renders the links between a cluster's pages. `current` is the title of the page's own link.
+pub(super) fn tabs(cluster: &Cluster, current: &str) -> Markup {
+    let pages = [
+        ("Overview", path(&["clusters", &cluster.name])),
+        ("Backups", backups_path(cluster)),
+        ("Repairs", repairs_path(cluster)),
+    ];
     html! {
         nav.tabs aria-label="Cluster" {
-            @for (part, name) in pages {
-                a href={ (own) (part) } aria-current=[(part == current).then_some("page")] {
-                    (name)
-                }
+            @for (title, link) in pages {
+                a href=(link) aria-current=[(title == current).then_some("page")] { (title) }
             }
         }
     }
@@ -70,7 +80,7 @@ impl ClusterPage {
     }
 
     pub(super) fn refresh_button(&self) -> Action<'static> {
-        Action::new("refresh", "Refresh", path(&["clusters", &self.cluster.name, "refresh"]))
+        Action::new("refresh", "Refresh", refresh_path(&self.cluster))
     }
 
     /// Renders a link to the form of a command with this role, if the user may run one.

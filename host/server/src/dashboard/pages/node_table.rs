@@ -1,12 +1,12 @@
 //! The table of a cluster's nodes with their loads and disks, which the query sorts.
 use super::{
-    cluster_parts::{reading_age, reading_body},
+    cluster_parts::{node_path, reading_age, reading_body, refresh_path},
     node::disk_bar,
 };
 use crate::{
     dashboard::{
         cluster_status::ClusterStatus,
-        fields::{Fields, path},
+        fields::Fields,
         page::PageContext,
         widgets::{Action, Tone, card, notice, paginate, sentence, table_with_head},
     },
@@ -48,7 +48,7 @@ pub(super) fn render(context: &PageContext, status: &ClusterStatus<'_>) -> Marku
         );
     }
     let reading = readings::all_nodes(state, status.cluster).latest();
-    let target = path(&["clusters", &status.cluster.name, "refresh"]) + "?all=1";
+    let target = refresh_path(status.cluster) + "?all=1";
     let aside = html! {
         .summary {
             (reading_age(&reading, state.now())) (Action::new("refresh", "Refresh", target))
@@ -125,7 +125,7 @@ fn row(status: &ClusterStatus<'_>, node: &NodeReading) -> Markup {
     html! {
         tr {
             td.name {
-                a.mono href=(path(&["clusters", &status.cluster.name, "nodes", &address])) { (address) }
+                a.mono href=(node_path(status.cluster, &address)) { (address) }
             }
             td { (place(node).unwrap_or_default()) }
             td data-label="load" { (size(node.load_bytes)) }

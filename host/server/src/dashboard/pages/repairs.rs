@@ -36,7 +36,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
     let button = page.role_button("Repair now", CommandRole::Repair, &[]);
     let body = html! {
         (page.heading(html! { h1 { "Repairs of " (name) } }, button))
-        (tabs(name, "/repairs"))
+        (tabs(&page.cluster, "Repairs"))
         @if !tasks.is_empty() { (card("jobs", "Running and queued", "", jobs)) }
         @for pace in paces { (pace) }
         @match state.live.coverage(name) {
