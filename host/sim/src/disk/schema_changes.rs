@@ -2,10 +2,24 @@
 //! cluster began with have files.
 use std::{fs, io};
 
-use super::NodeDisk;
+use super::{DiskTable, NodeDisk};
 use crate::schema::{GC_GRACE_SECONDS, UserTable};
 
+impl DiskTable {
+    /// Takes over the columns and the options of `new`.
+    fn define(&self, new: &UserTable) {
+        let mut schema = self.schema();
+        schema.definition = self.is_stored.then(|| new.to_cql(Some(schema.id)));
+        schema.gc_grace_seconds = new.gc_grace_seconds.unwrap_or(GC_GRACE_SECONDS);
+    }
+}
+
 impl NodeDisk {
+    /// Finds a table that the cluster began with, even if it is dropped now.
+    fn initial_table(&self, keyspace: &str, name: &str) -> Option<&DiskTable> {
+        self.all_tables.iter().find(|table| table.keyspace == keyspace && table.name == name)
+    }
+
     /// Removes a table's SSTables. Its folders stay, with their snapshots.
     pub(crate) fn drop_table(&self, (keyspace, name): &(String, String)) -> io::Result<()> {
         let Some(table) = self.table(keyspace, name) else { return Ok(()) };
@@ -19,11 +33,8 @@ impl NodeDisk {
 
     /// Takes over the changed options of a table.
     pub(crate) fn alter_table(&self, (keyspace, name): &(String, String), new: &UserTable) {
-        let known = self.all_tables.iter();
-        for table in known.filter(|table| table.keyspace == *keyspace && table.name == *name) {
-            let mut schema = table.schema();
-            schema.definition = table.is_stored.then(|| new.to_cql(Some(schema.id)));
-            schema.gc_grace_seconds = new.gc_grace_seconds.unwrap_or(GC_GRACE_SECONDS);
+        if let Some(table) = self.initial_table(keyspace, name) {
+            table.define(new);
         }
     }
 
@@ -33,20 +44,15 @@ impl NodeDisk {
         (keyspace, name): &(String, String),
         new: &mut UserTable,
     ) -> io::Result<()> {
-        let mut known = self.all_tables.iter();
-        let Some(table) = known.find(|table| table.keyspace == *keyspace && table.name == *name)
-        else {
-            return Ok(());
-        };
+        let Some(table) = self.initial_table(keyspace, name) else { return Ok(()) };
         new.is_stored = table.is_stored;
         let (id, mut schema) = (new.id(keyspace, name), table.schema());
         let old_id = std::mem::replace(&mut schema.id, id);
         schema.old_ids.push(old_id);
         schema.old_ids.retain(|old| *old != id);
         schema.is_dropped = false;
-        schema.definition = table.is_stored.then(|| new.to_cql(Some(id)));
-        schema.gc_grace_seconds = new.gc_grace_seconds.unwrap_or(GC_GRACE_SECONDS);
         drop(schema);
+        table.define(new);
         let mut directories = self.data_directories();
         directories.retain(|data| data.join(keyspace).exists());
         directories.iter().try_for_each(|data| fs::create_dir_all(data.join(table.folder())))
