@@ -80,8 +80,7 @@ pub use liveness_state::{LivenessState, Suspicion};
 pub use machine::{JobMachine, MachineEvent};
 pub use maintenance::{MaintenanceMark, MarkEntry};
 pub use node_checks::{
-    DEFAULT_HINT_WINDOW_S, DataIntent, Downtime, GuardedStep, NodeCheck, NodeFinding, NodeIntent,
-    Objection,
+    DataIntent, Downtime, GuardedStep, NodeCheck, NodeFinding, NodeIntent, Objection,
 };
 pub use node_condition::{
     BeforeStop, CompletedStart, DataDirectory, GcGrace, NodeCondition, NodeHistory, ProcessRun,

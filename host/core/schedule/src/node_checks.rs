@@ -5,9 +5,6 @@
 use crate::{BeforeStop, GcGrace, MaintenanceMark, NodeCondition, StartBlock, StartObstacle};
 use alloc::{string::String, vec::Vec};
 
-/// Cassandra's default of `max_hint_window`, in seconds.
-pub const DEFAULT_HINT_WINDOW_S: u64 = 3 * 3600;
-
 /// A job's declarations about one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeIntent {
@@ -255,7 +252,7 @@ impl NodeCheck<'_> {
     /// deletion brings the rows back, and a repair spreads them.
     fn judge_downtime(&self, kind: fn(u64) -> Downtime, seconds: u64) -> Option<(Objection, bool)> {
         let gc_grace = self.gc_grace?.clone();
-        let window_s = self.condition.hint_window_s.unwrap_or(DEFAULT_HINT_WINDOW_S);
+        let window_s = self.condition.effective_hint_window_s();
         if seconds > gc_grace.seconds {
             return Some((
                 Objection::DownTooLong(kind(seconds), gc_grace),

@@ -13,6 +13,9 @@ const MAX_WRONG_START_S: u64 = 3600;
 /// Cassandra creates the directories of its keyspaces within this time after its launch.
 const MAX_LAUNCH_S: u64 = 600;
 
+/// Cassandra's default of `max_hint_window`.
+const DEFAULT_HINT_WINDOW_S: u64 = 3 * 3600;
+
 /// One reading of a node. The default says that nothing is known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeCondition {
@@ -164,6 +167,11 @@ impl NodeCondition {
     pub fn unknown(why: &str) -> Self {
         let history = NodeHistory { unknown: Some(why.into()), ..NodeHistory::default() };
         Self { unreadable: Some(why.into()), history, ..Self::default() }
+    }
+
+    /// Returns the configured hint window, or else Cassandra's default.
+    pub fn effective_hint_window_s(&self) -> u64 {
+        self.hint_window_s.unwrap_or(DEFAULT_HINT_WINDOW_S)
     }
 
     /// Returns the directories that `cassandra.yaml` names.

@@ -8,7 +8,6 @@ use crate::{
     timestamp,
 };
 use quorate_ring::parse::{Compaction, StreamPlan};
-use quorate_schedule::DEFAULT_HINT_WINDOW_S;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -102,7 +101,7 @@ impl NodeReport {
             if let Some(seconds) = downtime_s {
                 // A quiet node's last trace is older than its death.
                 row("down for", format!("at most {}", duration(seconds.saturating_mul(1000))));
-                let window_s = node.condition.hint_window_s.unwrap_or(DEFAULT_HINT_WINDOW_S);
+                let window_s = node.condition.effective_hint_window_s();
                 row("hints", hint_window_text(window_s.saturating_sub(seconds)));
             }
             if let Some(age_s) = node.traces.log_age_s {
