@@ -40,13 +40,14 @@ pub(crate) fn rack_loss_text(
 ) -> Option<String> {
     let nodes = || topology.ids().filter(|id| topology.node(*id).data_center == *dc);
     let racks = BTreeSet::from_iter(nodes().map(|id| topology.node(id).rack.as_str()));
-    let is_lost = !lost_levels(topology, guard, &observed_outages(topology, guard)).is_empty();
+    let observed = observed_outages(topology, guard);
+    let is_lost = !lost_levels(topology, guard, &observed).is_empty();
     if racks.len() < 2 || guard.replication_groups().is_empty() || is_lost {
         return None;
     }
     let (mut needed, mut first_loss) = (Vec::new(), None);
     for rack in racks {
-        let mut outages = observed_outages(topology, guard);
+        let mut outages = observed.clone();
         for id in nodes().filter(|id| topology.node(*id).rack.as_str() == rack) {
             outages.mark_out(guard, id, OutCause::Observed(None));
         }
