@@ -84,12 +84,30 @@ pub(super) fn with_button_names<'a>(
     actions: impl IntoIterator<Item = &'a Action<'a>>,
     content: Markup,
 ) -> Markup {
-    PreEscaped(actions.into_iter().fold(content.0, |text, action| {
-        let Some(line) = &action.line else { return text };
-        let (line, name) =
-            (html! { code { (line) } }.0, html! { "the button " b { (action.label) } }.0);
-        text.replace(&format!("run {line}"), &format!("press {name}")).replace(&line, &name)
-    }))
+    const START: &str = "<code>";
+    let names = Vec::from_iter(actions.into_iter().filter_map(|action| {
+        let line = action.line.as_ref()?;
+        Some((html! { code { (line) } }.0, html! { "the button " b { (action.label) } }.0))
+    }));
+    if names.is_empty() {
+        return content;
+    }
+    let (mut text, mut rest) = (String::with_capacity(content.0.len()), content.0.as_str());
+    while let Some(at) = rest.find(START) {
+        let (before, code) = rest.split_at(at);
+        let Some((line, name)) = names.iter().find(|(line, _)| code.starts_with(line.as_str()))
+        else {
+            text.extend([before, START]);
+            rest = &code[START.len()..];
+            continue;
+        };
+        match before.strip_suffix("run ") {
+            Some(before) => text.extend([before, "press ", name.as_str()]),
+            None => text.extend([before, name.as_str()]),
+        }
+        rest = &code[line.len()..];
+    }
+    PreEscaped(text + rest)
 }
 
 /// Adds a cluster to the command lines that [`sentence`] has rendered in `content`.
