@@ -116,14 +116,14 @@ fn node_rows(replicas: &[Replica<'_>], remarks: &mut Vec<String>) -> Vec<[String
         remarks.push(format!("{count} more nodes have less; see them with --dc or --rack."));
     }
     let row = |replica: &&Replica<'_>| {
-        let [sstables, partition, tombstones] = replica.shape;
+        let Shape { sstables, max_partition_bytes, max_tombstones } = replica.shape;
         [
             replica.node.into(),
             replica.data_center.into(),
             bytes(replica.bytes),
             sstables.to_string(),
-            bytes(partition),
-            tombstones.to_string(),
+            bytes(max_partition_bytes),
+            max_tombstones.to_string(),
             growth_text(replica.growth),
         ]
     };
@@ -140,7 +140,7 @@ fn unlisted<'a>(result: &'a NodeValue<NodeSizes>, name: &str) -> Option<Replica<
         data_center,
         bytes,
         growth: None,
-        shape: [0; 3],
+        shape: Shape::default(),
         is_limit: true,
     })
 }
@@ -151,15 +151,16 @@ fn row(
     unlisted: &[Replica<'_>],
     has_unread: bool,
 ) -> [String; 7] {
-    let is_estimate = growth(replicas).is_some() && replicas.iter().any(|it| it.growth.is_none());
+    let change = growth(replicas);
+    let is_estimate = change.is_some() && replicas.iter().any(|it| it.growth.is_none());
     let lacks_nodes = has_unread || !unlisted.is_empty();
     [
         name.into(),
         format!("{}{}", if lacks_nodes { "over " } else { "" }, bytes(total(replicas))),
         span(replicas.iter().map(|replica| replica.bytes), bytes),
-        span(replicas.iter().map(|replica| replica.shape[0]), |count| count.to_string()),
-        bytes(replicas.iter().map(|replica| replica.shape[1]).max().unwrap_or(0)),
-        format!("{}{}", if is_estimate { "about " } else { "" }, growth_text(growth(replicas))),
+        span(replicas.iter().map(|replica| replica.shape.sstables), |count| count.to_string()),
+        bytes(replicas.iter().map(|replica| replica.shape.max_partition_bytes).max().unwrap_or(0)),
+        format!("{}{}", if is_estimate { "about " } else { "" }, growth_text(change)),
         unusual_nodes(replicas.iter().chain(unlisted)),
     ]
 }
@@ -201,8 +202,8 @@ mod tests {
         growth: Option<i64>,
     ) -> NodeValue<NodeSizes> {
         let sizes = vec![
-            ("a.small".into(), gibibytes, growth, [1; 3]),
-            ("b.big".into(), gibibytes << 30, growth, [gibibytes; 3]),
+            ("a.small".into(), gibibytes, growth, Shape::from([1; 3])),
+            ("b.big".into(), gibibytes << 30, growth, Shape::from([gibibytes; 3])),
         ];
         NodeValue {
             node: name.into(),

@@ -2,6 +2,7 @@
 use quorate_lifecycle::{TableChoice, nodetool::TableStats};
 use quorate_membership::text::digest;
 use quorate_sdk::{Failure, Host, Node, OnLost, Script};
+use serde::{Deserialize, Serialize};
 use std::{cmp::Reverse, collections::BTreeMap};
 
 const DAY_MS: u64 = 86_400_000;
@@ -18,8 +19,27 @@ const MAX_TABLES: usize = 100;
 /// A table's name, its bytes, its growth in bytes a day if that is known, and its shape.
 pub(crate) type TableSize = (String, u64, Option<i64>, Shape);
 
-/// A table's SSTables, the bytes of its largest partition, and the most tombstones in a read.
-pub(crate) type Shape = [u64; 3];
+/// A table's figures beside its size. They are an array in JSON, because a run's value is small.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "[u64; 3]", into = "[u64; 3]")]
+pub(crate) struct Shape {
+    pub(crate) sstables: u64,
+    pub(crate) max_partition_bytes: u64,
+    /// The most tombstones in one read.
+    pub(crate) max_tombstones: u64,
+}
+
+impl From<[u64; 3]> for Shape {
+    fn from([sstables, max_partition_bytes, max_tombstones]: [u64; 3]) -> Self {
+        Self { sstables, max_partition_bytes, max_tombstones }
+    }
+}
+
+impl From<Shape> for [u64; 3] {
+    fn from(shape: Shape) -> Self {
+        [shape.sstables, shape.max_partition_bytes, shape.max_tombstones]
+    }
+}
 
 /// A node's data center, the number of its chosen tables, and the largest of those.
 pub(crate) type NodeSizes = (String, usize, Vec<TableSize>);
@@ -44,12 +64,8 @@ pub(crate) fn read<H: Host + Script>(
             let change = i128::from(table.bytes) - i128::from(before);
             (change * i128::from(DAY_MS) / i128::from(now_ms - then_ms)) as i64
         });
-        (
-            name(table),
-            table.bytes,
-            growth,
-            [table.sstables, table.max_partition_bytes, table.max_tombstones],
-        )
+        let TableStats { sstables, max_partition_bytes, max_tombstones, .. } = *table;
+        (name(table), table.bytes, growth, Shape { sstables, max_partition_bytes, max_tombstones })
     };
     let chosen = stats.iter().filter(|table| choice.includes(&table.keyspace, &table.name));
     let mut sizes = Vec::from_iter(chosen.map(size));
@@ -105,7 +121,9 @@ mod tests {
     #[test]
     fn full_disk_only_hides_the_growth() {
         let (sizes, lines) = read_with(exit(1, "No space left on device"));
-        assert_eq!(sizes[0], ("shop.orders".into(), 500, None, [7, 8, 9]));
+        let shape = Shape { sstables: 7, max_partition_bytes: 8, max_tombstones: 9 };
+        assert_eq!(sizes[0], ("shop.orders".into(), 500, None, shape));
+        assert_eq!(serde_json::to_string(&shape).unwrap(), "[7,8,9]");
         assert!(lines.iter().any(|line| line.starts_with("warn: the growth is unknown")));
     }
 
