@@ -62,7 +62,7 @@ async fn answers_until_the_whole_ring_is_down() {
     let all = node(&["log", "--warnings"]).await.code(1);
     all.assert_stdout(&format!("==> {seed} <==\n{error}\n"))
         .assert_stdout(&format!("==> {third} <==\nerror: its machine does not answer"))
-        .assert_stdout("no such lines on 1 of 3 nodes");
+        .assert_stdout("no lines match on 1 of 3 nodes");
     env.shutdown().await;
 }
 

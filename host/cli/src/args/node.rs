@@ -52,7 +52,7 @@ pub(crate) struct NodeLogArgs {
     /// Print only warnings and errors, with their stack traces
     #[arg(long)]
     pub(crate) warnings: bool,
-    /// Print only the lines of this last time, such as 1h
+    /// Print only lines that are newer than TIME, such as 1h
     #[arg(long, value_name = "TIME", value_parser = super::parse_duration)]
     since: Option<u64>,
     /// Keep printing new lines of one node until Ctrl-C

@@ -62,7 +62,7 @@ pub fn node_logs_text(logs: &[NodeLog], has_time: bool) -> String {
         }
     }
     let all = counted(logs.len(), "node");
-    lines.extend((quiet > 0).then(|| format!("no such lines on {quiet} of {all}")));
+    lines.extend((quiet > 0).then(|| format!("no lines match on {quiet} of {all}")));
     lines.join("\n").trim_end().into()
 }
 

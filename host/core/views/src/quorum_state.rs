@@ -25,7 +25,7 @@ pub fn quorum_text(topology: &Topology, guard: &Guard) -> Option<String> {
     Some(match (lost_levels(topology, guard, &outages).first(), slack) {
         (Some(lost), _) => format!("the quorum is lost: in some token ranges, {lost}"),
         (None, 0) => {
-            "every protected keyspace has its quorum, but one more failure can end that".into()
+            "every protected keyspace has its quorum, but may lose it if one more node fails".into()
         }
         (None, _) => "every protected keyspace has its quorum, also if one more node fails".into(),
     })

@@ -157,7 +157,8 @@ impl ClusterSurvey {
         };
         let mut logs = in_parallel(all.into_iter().map(read).collect()).await;
         if let Some(ring) = self.dead_ring.as_ref().filter(|ring| ring.may_lack_nodes) {
-            let problem = Some(format!("the ring is unknown, so it may have more: {}", ring.why));
+            let problem =
+                Some(format!("the ring is unknown, so nodes may be missing: {}", ring.why));
             logs.push(NodeLog {
                 format: 1,
                 node: "other nodes".into(),

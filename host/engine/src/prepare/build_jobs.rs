@@ -261,7 +261,8 @@ async fn prepare_job(
     if quorate_wasm::is_own_dry_run(manifest, &request.arguments) {
         roles.remove_maintenance_roles();
         warnings.push(format!(
-            "this --dry-run is a flag of `{}`, so the dry run is a job. It cannot stop Cassandra",
+            "this --dry-run is a flag of `{}`, so quorate starts a job for it. That job cannot \
+             stop Cassandra",
             manifest.name
         ));
     }

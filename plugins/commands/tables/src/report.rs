@@ -113,7 +113,10 @@ fn node_rows(replicas: &[Replica<'_>], remarks: &mut Vec<String>) -> Vec<[String
     let mut largest = Vec::from_iter(replicas);
     largest.sort_by_key(|replica| Reverse(replica.bytes));
     if let count @ 1.. = largest.len().saturating_sub(MAX_ROWS) {
-        remarks.push(format!("{count} more nodes have less; see them with --dc or --rack."));
+        remarks.push(format!(
+            "These are the {MAX_ROWS} nodes with the most data; see the other {count} with --dc or \
+             --rack."
+        ));
     }
     let row = |replica: &&Replica<'_>| {
         let Shape { sstables, max_partition_bytes, max_tombstones } = replica.shape;

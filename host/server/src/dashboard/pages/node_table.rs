@@ -44,7 +44,7 @@ pub(super) fn render(context: &PageContext, status: &ClusterStatus<'_>) -> Marku
             ID,
             TITLE,
             "",
-            html! { p.body { a href=(link) { "Read them on all nodes" } } },
+            html! { p.body { a href=(link) { "Read the load and disks of all nodes" } } },
         );
     }
     let reading = readings::all_nodes(state, status.cluster).latest();

@@ -14,7 +14,7 @@ use quorate_contract::Manifest;
 use quorate_fleet::{Cluster, Refusal};
 
 const INTRODUCTION: &str =
-    "You will see its plan before anything runs. A badge shows the most that a command can do.";
+    "You will see its plan before anything runs. A badge shows a command's strongest effect.";
 const SCHEDULE_INTRODUCTION: &str = "Choose a command, show its plan, and choose “Schedule it”.";
 
 /// Returns the commands that the user may run, by name.
