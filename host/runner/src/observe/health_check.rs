@@ -147,8 +147,11 @@ impl HealthCheck {
         }
         if !self.quick && !is_gone && health.problem.is_none() {
             // The count may be weeks old, so neither it nor its absence makes a node unhealthy.
-            let dropped = self.cluster.dropped_messages(&queries.host).await;
-            health.dropped_messages = dropped.ok().flatten();
+            match self.cluster.dropped_messages(&queries.host).await {
+                Ok(Some(count)) => health.dropped_messages = Some(count),
+                Ok(None) => health.why_dropped_is_unknown = Some("that needs JMX".into()),
+                Err(error) => health.why_dropped_is_unknown = Some(error.message),
+            }
         }
         (node, health)
     }
