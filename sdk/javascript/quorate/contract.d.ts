@@ -877,6 +877,8 @@ export type Manifest = {
    * roles of the arguments, and infers all roles from names.
    */
   roles?: CommandRole[];
+  /** The keys of cassandra.yaml that `settings-save` may save. */
+  savedSettings?: string[];
   /**
    * The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
    * children, and its older and newer names.
@@ -895,6 +897,8 @@ export type Manifest = {
    * `programs` is empty.
    */
   variables?: string[];
+  /** The attributes that it sets through `jmx-write`. Others are denied. */
+  writableAttributes?: WritableAttribute[];
   /** The directories in which it reads, writes and removes files. */
   writableDirectories?: string[];
   /** The tables that it reads and changes. */
@@ -1582,6 +1586,14 @@ export type WaitResult = {
   waitedMs: number;
   /** The node as it is now. */
   node: NodeFacts;
+};
+
+/** An attribute that a command may set. */
+export type WritableAttribute = {
+  /** The name of an MBean, or a pattern. */
+  bean: string;
+  /** The attribute's name. */
+  attribute: string;
 };
 
 /** The options for writing a file. A replaced file keeps its owner and its group. */

@@ -900,6 +900,14 @@ Permission = Literal[
     "end-maintenance",
 ]
 
+# An attribute that a command may set.
+WritableAttribute = TypedDict("WritableAttribute", {
+    # The name of an MBean, or a pattern.
+    "bean": str,
+    # The attribute's name.
+    "attribute": str,
+})
+
 # A command's description of itself, returned by `describe`.
 Manifest = TypedDict("Manifest", {
     # The command's name, as typed: letters, digits, dashes and underscores.
@@ -965,6 +973,8 @@ Manifest = TypedDict("Manifest", {
     # The roles of the command; the list may be empty. If it is absent, the host ignores the
     # roles of the arguments, and infers all roles from names.
     "roles": NotRequired[list[CommandRole] | None],
+    # The keys of cassandra.yaml that `settings-save` may save.
+    "saved-settings": NotRequired[list[str]],
     # The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
     # children, and its older and newer names.
     "settings": NotRequired[list[str]],
@@ -977,6 +987,8 @@ Manifest = TypedDict("Manifest", {
     # them. Others are denied, because a variable can make a program run another one. Ignored if
     # `programs` is empty.
     "variables": NotRequired[list[str]],
+    # The attributes that it sets through `jmx-write`. Others are denied.
+    "writable-attributes": NotRequired[list[WritableAttribute]],
     # The directories in which it reads, writes and removes files.
     "writable-directories": NotRequired[list[str]],
     # The tables that it reads and changes.

@@ -890,6 +890,9 @@ type Manifest struct {
 	// roles of the arguments, and infers all roles from names.
 	Roles []CommandRole `json:"roles,omitzero"`
 
+	// The keys of cassandra.yaml that `settings-save` may save.
+	SavedSettings []string `json:"saved-settings,omitzero"`
+
 	// The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
 	// children, and its older and newer names.
 	Settings []string `json:"settings,omitzero"`
@@ -905,6 +908,9 @@ type Manifest struct {
 	// them. Others are denied, because a variable can make a program run another one. Ignored if
 	// `programs` is empty.
 	Variables []string `json:"variables,omitzero"`
+
+	// The attributes that it sets through `jmx-write`. Others are denied.
+	WritableAttributes []WritableAttribute `json:"writable-attributes,omitzero"`
 
 	// The directories in which it reads, writes and removes files.
 	WritableDirectories []string `json:"writable-directories,omitzero"`
@@ -1645,6 +1651,15 @@ type WaitResult struct {
 
 	// The node as it is now.
 	Node NodeFacts `json:"node"`
+}
+
+// An attribute that a command may set.
+type WritableAttribute struct {
+	// The name of an MBean, or a pattern.
+	Bean string `json:"bean"`
+
+	// The attribute's name.
+	Attribute string `json:"attribute"`
 }
 
 // The options for writing a file. A replaced file keeps its owner and its group.
