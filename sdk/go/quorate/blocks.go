@@ -22,6 +22,11 @@ type SettingsChangeHost interface {
 	EditSettings(edits []SettingEdit) (bool, error)
 }
 
+// SettingsSaveHost is the contract's interface `settings-save`.
+type SettingsSaveHost interface {
+	SaveSettings(settings []RunningSetting) (bool, error)
+}
+
 // CassandraPaths are the absolute paths of a node's Cassandra. One that cannot be determined is empty.
 type CassandraPaths struct {
 	ConfDir     string
@@ -58,6 +63,12 @@ type SettingEdit struct {
 	Key    string // `name` or `name.child`
 	Value  string // one line of YAML, such as `64` or `[a, b]`
 	Remove bool   // removes the key instead
+}
+
+// RunningSetting is a value that Cassandra should be running with.
+type RunningSetting struct {
+	Key   string // `name` or `name.child`
+	Value string // such as `64MiB/s`
 }
 
 // CheckMayStart refuses a node that is down while it joins, or is being removed or replaced. A stop
@@ -98,4 +109,16 @@ func EditSettings(node *Node, edits ...SettingEdit) (bool, error) {
 		}
 	}
 	return settingsChangeHost(node.host).EditSettings(edits)
+}
+
+// SaveSettings saves values that Cassandra already runs with, without a restart: all if Cassandra
+// shows each value, and otherwise none. It returns whether the file has changed. wit/world.wit must
+// import `settings-save`, and the manifest's SavedSettings must list the keys.
+func SaveSettings(node *Node, settings ...RunningSetting) (bool, error) {
+	for _, setting := range settings {
+		if err := checkWords([]string{setting.Key, setting.Value}); err != nil {
+			return false, err
+		}
+	}
+	return settingsSaveHost(node.host).SaveSettings(settings)
 }

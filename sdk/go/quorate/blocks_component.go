@@ -2,8 +2,8 @@
 
 package quorate
 
-// The canonical ABI of the interfaces `service`, `settings` and `settings-change`. Each has a type
-// of its own, for the reason given in interfaces_component.go.
+// The canonical ABI of the interfaces `service`, `settings`, `settings-change` and `settings-save`.
+// Each has a type of its own, for the reason given in interfaces_component.go.
 
 import (
 	"slices"
@@ -28,9 +28,13 @@ func settingsRead(keys, count uint32, result unsafe.Pointer)
 //go:wasmimport quorate:plugin/settings-change@0.1.0 edit
 func settingsEdit(edits, count uint32, result unsafe.Pointer)
 
+//go:wasmimport quorate:plugin/settings-save@0.1.0 save
+func settingsSave(settings, count uint32, result unsafe.Pointer)
+
 func serviceHost(Host) ServiceHost               { return componentService{} }
 func settingsHost(Host) SettingsHost             { return componentSettings{} }
 func settingsChangeHost(Host) SettingsChangeHost { return componentSettingsChange{} }
+func settingsSaveHost(Host) SettingsSaveHost     { return componentSettingsSave{} }
 
 type componentService struct{}
 
@@ -95,5 +99,15 @@ func (componentSettingsChange) EditSettings(edits []SettingEdit) (bool, error) {
 		return slices.Concat(passText(edit.Key), []uint32{hasValue}, passText(edit.Value))
 	})
 	settingsEdit(list[0], list[1], beginCall())
+	return recordResult(func(hasChanged fields) bool { return hasChanged.tag() != 0 })
+}
+
+type componentSettingsSave struct{}
+
+func (componentSettingsSave) SaveSettings(settings []RunningSetting) (bool, error) {
+	list := passList(settings, func(setting RunningSetting) []uint32 {
+		return append(passText(setting.Key), passText(setting.Value)...)
+	})
+	settingsSave(list[0], list[1], beginCall())
 	return recordResult(func(hasChanged fields) bool { return hasChanged.tag() != 0 })
 }

@@ -15,6 +15,7 @@ func cqlHost(host Host) CQLHost             { return host.(CQLHost) }
 func cqlChangeHost(host Host) CQLChangeHost { return host.(CQLChangeHost) }
 func jmxHost(host Host) JMXHost             { return host.(JMXHost) }
 func jmxChangeHost(host Host) JMXChangeHost { return host.(JMXChangeHost) }
+func jmxWriteHost(host Host) JMXWriteHost   { return host.(JMXWriteHost) }
 func machinesHost(host Host) MachinesHost   { return host.(MachinesHost) }
 func repairsHost(host Host) RepairsHost     { return host.(RepairsHost) }
 func backupsHost(host Host) BackupsHost     { return host.(BackupsHost) }
@@ -22,4 +23,5 @@ func backupsHost(host Host) BackupsHost     { return host.(BackupsHost) }
 func serviceHost(host Host) ServiceHost               { return host.(ServiceHost) }
 func settingsHost(host Host) SettingsHost             { return host.(SettingsHost) }
 func settingsChangeHost(host Host) SettingsChangeHost { return host.(SettingsChangeHost) }
+func settingsSaveHost(host Host) SettingsSaveHost     { return host.(SettingsSaveHost) }
 func resultsHost(host Host) ResultsHost               { return host.(ResultsHost) }

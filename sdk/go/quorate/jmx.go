@@ -2,7 +2,12 @@ package quorate
 
 import (
 	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
 	"strings"
+
+	"component/quorate/contract"
 )
 
 // JMXUnavailable is the code of a Failure after which nodetool may still be able to read the node.
@@ -93,6 +98,55 @@ func InvokeJMX[T any](node *Node, operation JMXOperation, options JMXOptions) (r
 		return result, err
 	}
 	return decoded[T](jmxChangeHost(node.host).InvokeJMX(string(asked), encoded))
+}
+
+// WritableAttribute is a bean's name or pattern, and an attribute that the command may set.
+type WritableAttribute = contract.WritableAttribute
+
+// AttributeChange has the values of an attribute that was set. Each is a string, a bool, an int64
+// or a float64.
+type AttributeChange struct {
+	Before any `json:"before"`
+	After  any `json:"after"` // Cassandra may spell a text in its own way
+}
+
+// JMXWriteHost is the contract's interface `jmx-write`. Its values are those of AttributeChange.
+type JMXWriteHost interface {
+	SetAttribute(bean, attribute string, value any) (AttributeChange, error)
+}
+
+// SetAttribute sets an attribute on the current node at most once, to a string, a bool, an integer
+// or a float. The manifest's WritableAttributes must list it, and wit/world.wit must import
+// `jmx-write`.
+func SetAttribute(node *Node, bean, attribute string, value any) (AttributeChange, error) {
+	text, _ := value.(string)
+	if err := checkWords([]string{bean, attribute, text}); err != nil {
+		return AttributeChange{}, err
+	}
+	widened, fits := widen(value)
+	if !fits {
+		const expected = "a string, a bool, an integer that fits an int64, or a finite float"
+		message := fmt.Sprintf("cannot set %s: expected %s, got %T(%v)", attribute, expected, value, value)
+		return AttributeChange{}, &Failure{Code: "invalid", Message: message}
+	}
+	return jmxWriteHost(node.host).SetAttribute(bean, attribute, widened)
+}
+
+// widen converts a number to an int64 or a float64. It returns false if the value cannot be sent.
+func widen(value any) (any, bool) {
+	switch value.(type) {
+	case string, bool:
+		return value, true
+	case int, int8, int16, int32, int64:
+		return reflect.ValueOf(value).Int(), true
+	case uint, uint8, uint16, uint32, uint64:
+		number := reflect.ValueOf(value).Uint()
+		return int64(number), number <= math.MaxInt64
+	case float32, float64:
+		number := reflect.ValueOf(value).Float()
+		return number, !math.IsNaN(number) && !math.IsInf(number, 0)
+	}
+	return nil, false
 }
 
 // BeanProperty returns the value of a key in a bean's name, or an empty text. As in Java, a quoted

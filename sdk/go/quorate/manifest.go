@@ -94,8 +94,12 @@ type Manifest struct {
 	Beans []string `json:"beans,omitempty"`
 	// The names of the operations that it gives to InvokeJMX.
 	JMXOperations []string `json:"jmx-operations,omitempty"`
+	// The attributes that SetAttribute may set.
+	WritableAttributes []WritableAttribute `json:"writable-attributes,omitempty"`
 	// The keys of cassandra.yaml that EditSettings may change.
 	Settings []string `json:"settings,omitempty"`
+	// The keys of cassandra.yaml that SaveSettings may save.
+	SavedSettings []string `json:"saved-settings,omitempty"`
 	// The command's roles. Give an empty list for none: with nil, the host infers roles from names.
 	Roles []string `json:"roles,omitzero"`
 	// The stage that self-healing passes to `--yes-through`.

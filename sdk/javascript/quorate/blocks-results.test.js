@@ -20,6 +20,12 @@ test('each block is one call', () => {
   assert.throws(() => node.startCassandra(), /no unit/);
 });
 
+test('running settings are saved', () => {
+  const { settings } = new Scripted(['settings-save save a_b=64MiB/s b.c=true', true]).node();
+  assert.throws(() => settings.save({ a: null }), { code: 'invalid' });
+  assert.equal(settings.save({ a_b: '64MiB/s', 'b.c': 'true' }), true);
+});
+
 test('a later stage reads all values', () => {
   const first = new Scripted(['settings read a', [{ kind: 'items', items: ['x', 'y'] }]]);
   const second = new Scripted(['settings read a', new Failure('paths', 'no')]);

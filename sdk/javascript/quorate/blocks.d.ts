@@ -37,13 +37,20 @@ export interface Settings {
    * rolls it back if the node fails. The manifest's `settings` must list the keys.
    */
   edit(edits: Record<string, string | null>): boolean;
+  /**
+   * Saves values that Cassandra already runs with, without a restart: all if Cassandra shows each
+   * value, and otherwise none. Returns whether the file has changed. wit/world.wit must import
+   * `settings-save`, and the manifest's `savedSettings` must list the keys.
+   */
+  save(settings: Record<string, string>): boolean;
 }
 
-/** The contract's interfaces `settings` and `settings-change`. */
+/** The contract's interfaces `settings`, `settings-change` and `settings-save`. */
 export interface SettingsHost {
   cassandraPaths(): CassandraPaths;
   readSettings(keys: string[]): SettingValue[];
   editSettings(edits: { key: string; value?: string }[]): boolean;
+  saveSettings(settings: { key: string; value: string }[]): boolean;
 }
 
 /** Wraps a host. Commands use `node.settings`. */

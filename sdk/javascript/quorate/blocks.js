@@ -17,4 +17,8 @@ export const settingsOf = (host) => ({
     words(Object.entries(edits).flat().filter((word) => word !== null));
     return host.editSettings(Object.entries(edits).map(([key, value]) => ({ key, value: value ?? undefined })));
   },
+  save(settings) {
+    words(Object.entries(settings).flat());
+    return host.saveSettings(Object.entries(settings).map(([key, value]) => ({ key, value })));
+  },
 });

@@ -64,7 +64,8 @@ function place(error) {
 /** The host's functions with JavaScript's types. */
 function hostOf({
   log, flow, cluster, nodetool, shell, script, files, peerFiles, peerScript, replicas, tunables,
-  cql, cqlChange, jmx, jmxChange, machines, repairs, backups, service, settings, settingsChange, results,
+  cql, cqlChange, jmx, jmxChange, jmxWrite, machines, repairs, backups, service, settings, settingsChange,
+  settingsSave, results,
 }) {
   const granted = (one, name) => {
     if (one) return one;
@@ -99,6 +100,7 @@ function hostOf({
       asked(() => granted(jmx, 'jmx').read(attributes, options)).map(attributeValue),
     beanNames: (pattern, options) => asked(() => granted(jmx, 'jmx').names(pattern, options)),
     invokeJmx: (operation, options) => asked(() => granted(jmxChange, 'jmx-change').invoke(operation, options)),
+    setAttribute: (bean, attribute, value) => asked(() => granted(jmxWrite, 'jmx-write').set(bean, attribute, value)),
     createMachine: () => asked(() => granted(machines, 'machines').create()),
     findMachine: (key) => asked(() => granted(machines, 'machines').find(key)),
     stopMachine: (key) => asked(() => granted(machines, 'machines').stop(key)),
@@ -121,6 +123,7 @@ function hostOf({
     cassandraPaths: () => block(() => granted(settings, 'settings').paths()),
     readSettings: (keys) => block(() => granted(settings, 'settings').read(keys)).map(settingValue),
     editSettings: (edits) => block(() => granted(settingsChange, 'settings-change').edit(edits)),
+    saveSettings: (running) => block(() => granted(settingsSave, 'settings-save').save(running)),
     jobTargets: () => granted(results, 'results').targets(),
     setValue: (text) => asked(() => granted(results, 'results').setValue(text)),
     stageValues: (stage) => asked(() => granted(results, 'results').values(stage)),

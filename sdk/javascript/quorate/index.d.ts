@@ -31,7 +31,7 @@ export type { BackupContext, Backups, RingRecord } from './backups.js';
 export type { CassandraPaths, SettingValue, Settings } from './blocks.js';
 export type { Cql, CqlLogin, CqlOptions, CqlRows, CqlValue } from './cql.js';
 export type { Content, FileFacts, Files, Upload, WriteOptions } from './files.js';
-export type { AttributeValue, Jmx, JmxOperation, JmxOptions, JmxValue } from './jmx.js';
+export type { AttributeChange, AttributeValue, Jmx, JmxOperation, JmxOptions, JmxValue, WritableValue } from './jmx.js';
 export type { Machine, Machines, NewMachine } from './machines.js';
 export type { RemainingRanges, RepairKind, Repairs, RingState } from './repairs.js';
 export type { Claimed, Keyspace, Range, Replicas, Unmet } from './replicas.js';

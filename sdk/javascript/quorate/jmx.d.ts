@@ -1,4 +1,4 @@
-// MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, and `jmx-change` to invoke.
+// MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, `jmx-write` to set, and `jmx-change` to invoke.
 import type { JmxOperation, JmxOptions } from './contract.js';
 import type { Failure } from './index.js';
 
@@ -13,6 +13,22 @@ export type JmxValue = null | boolean | number | bigint | string | JmxValue[] | 
 /** An error has the code `no-bean`, `no-attribute`, `jmx-denied`, `withheld`, or `jmx` if the getter failed. */
 export type AttributeValue = { value: JmxValue; error?: undefined } | { value?: undefined; error: Failure };
 
+/** A safe integer and a `bigint` are sent as integers. In a result, only an integer beyond 2^53 is a `bigint`. */
+export type WritableValue = string | boolean | number | bigint;
+
+/** The values of an attribute that was set. */
+export interface AttributeChange<Value = WritableValue> {
+  before: Value;
+  /** The value that Cassandra shows afterwards. It may spell a text in its own way. */
+  after: Value;
+}
+
+/** A value as the interface `jmx-write` passes it. */
+export interface AttributeVariant {
+  tag: 'text' | 'boolean' | 'integer' | 'number';
+  val: WritableValue;
+}
+
 /** Reads the beans that the manifest lists. The journal keeps the answers. */
 export interface Jmx {
   /** Returns one result for each attribute, in order. */
@@ -23,13 +39,16 @@ export interface Jmx {
   names(pattern: string, options?: JmxOptions): string[];
   /** Invokes a listed operation at most once. After the `Failure` `lost`, it may still be running. */
   invoke(operation: JmxOperation, options?: JmxOptions): JmxValue;
+  /** Sets an attribute on the current node at most once. The manifest's `writableAttributes` must list it. */
+  set(bean: string, attribute: string, value: WritableValue): AttributeChange;
 }
 
-/** The contract's interfaces `jmx` and `jmx-change`. Options and values are JSON. */
+/** The contract's interfaces `jmx`, `jmx-change` and `jmx-write`. Options and read values are JSON. */
 export interface JmxHost {
   readAttributes(attributes: { bean: string; attribute: string }[], options: string): (string | Failure)[];
   beanNames(pattern: string, options: string): string[];
   invokeJmx(operation: string, options: string): string;
+  setAttribute(bean: string, attribute: string, value: AttributeVariant): AttributeChange<AttributeVariant>;
 }
 
 /** Returns the value of a key in a bean's name. As in Java, a quoted value keeps its quotes. */

@@ -1,6 +1,6 @@
 // MBeans: `node.jmx`. jmx.d.ts describes the functions.
 import { parseExact } from './exact-json.js';
-import { limitMs, toContract, words } from './sent.js';
+import { Failure, limitMs, toContract, words } from './sent.js';
 
 export const JMX_UNAVAILABLE = 'jmx-unavailable';
 
@@ -31,8 +31,28 @@ export function jmxOf(host) {
     names: (pattern, options = {}) => host.beanNames(words([pattern])[0], encodeOptions(options)),
     invoke: (operation, options = {}) =>
       parseExact(host.invokeJmx(JSON.stringify(toContract(operation)), encodeOptions(options))),
+    set(bean, attribute, value) {
+      words([bean, attribute]);
+      const { before, after } = host.setAttribute(bean, attribute, toVariant(attribute, value));
+      return { before: fromVariant(before), after: fromVariant(after) };
+    },
   };
 }
+
+/** @type {(attribute: string, value: unknown) => import('./jmx.js').AttributeVariant} */
+function toVariant(attribute, value) {
+  if (typeof value === 'string') return { tag: 'text', val: words([value])[0] };
+  if (typeof value === 'boolean') return { tag: 'boolean', val: value };
+  if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return { tag: 'integer', val: value };
+  if (typeof value === 'number' && Number.isFinite(value)) {
+    return Number.isSafeInteger(value) ? { tag: 'integer', val: BigInt(value) } : { tag: 'number', val: value };
+  }
+  const expected = 'a string, a boolean, a finite number or a bigint of 64 bits';
+  throw new Failure('invalid', `cannot set ${attribute}: expected ${expected}, got ${String(value)}`);
+}
+
+/** @param {import('./jmx.js').AttributeVariant} variant */
+const fromVariant = ({ val }) => (typeof val === 'bigint' && Number.isSafeInteger(Number(val)) ? Number(val) : val);
 
 /** @param {import('./jmx.js').JmxOptions} options */
 function encodeOptions(options) {

@@ -1,7 +1,8 @@
-// Tests of reads over JMX.
+// Tests of calls over JMX.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Failure, JMX_UNAVAILABLE, beanProperty } from './index.js';
+import { jmxOf } from './jmx.js';
 import { Scripted } from './testing.js';
 
 test('each attribute has an exact value or an error', () => {
@@ -28,4 +29,25 @@ test('an operation returns its result', () => {
   const { jmx } = new Scripted(['jmx invoke bulk-load /k/t on n2'], ['jmx invoke count-repairs', 2]).node();
   assert.equal(jmx.invoke({ operation: 'bulk-load', directory: '/k/t' }, { node: 'n2' }), null);
   assert.equal(jmx.invoke({ operation: 'count-repairs' }), 2);
+});
+
+test('set returns both values', () => {
+  for (const value of ['a b', true, 5, -(2n ** 63n), 0.5]) {
+    const change = { before: 1, after: value };
+    assert.deepEqual(new Scripted([`jmx set d:k=a V ${value}`, change]).node().jmx.set('d:k=a', 'V', value), change);
+  }
+});
+
+test('only safe integers and bigints are sent as integers', () => {
+  const jmx = jmxOf({ setAttribute: (bean, attribute, after) => ({ before: { val: after.tag }, after }) });
+  const sent = [5, 5n, 2 ** 53, 0.5].map((value) => Object.values(jmx.set('d:k=a', 'V', value)));
+  assert.deepEqual(sent, [['integer', 5], ['integer', 5], ['number', 2 ** 53], ['number', 0.5]]);
+});
+
+test('set checks its value before the call', () => {
+  const set = (value) => () => new Scripted().node().jmx.set('d:k=a', 'V', value);
+  assert.throws(set(1), { code: JMX_UNAVAILABLE });
+  for (const value of [undefined, null, [1], '\ud83c', 2n ** 63n, NaN, Infinity]) {
+    assert.throws(set(value), { code: 'invalid' });
+  }
 });

@@ -143,4 +143,8 @@ export class ScriptedInterfaces extends ScriptedResults {
     const changes = edits.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`));
     return Boolean(this.#next(['settings edit', ...changes].join(' ')));
   };
+
+  /** @type {import('./blocks.js').SettingsHost['saveSettings']} */
+  saveSettings = (settings) =>
+    Boolean(this.#next(['settings-save save', ...settings.map(({ key, value }) => `${key}=${value}`)].join(' ')));
 }

@@ -32,6 +32,7 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `cql STATEMENT`, `cql-change STATEMENT` | `CqlRows`, or none for no rows |
  * | `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE [on KEY]` | a list with a value or a `Failure` for each attribute |
  * | `jmx invoke NAME [KEYSPACE TABLE] [PATH] [on KEY]` | the result |
+ * | `jmx set BEAN ATTRIBUTE VALUE`; a text has no quotes | `{ before, after }` |
  * | `jmx names PATTERN [on KEY]` | a list of names. Unless a `jmx` call is next, all fail with `jmx-unavailable` |
  * | `repairs add KEYSPACE` | none |
  * | `repairs remaining KEYSPACE` | `RemainingRanges` |
@@ -43,7 +44,7 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `machines create`, `machines find KEY` | `Machine`, or none if `find` finds none |
  * | `service check-may-start`, `service stop [no-drain]`, `service start` | none, or `exited(…)` |
  * | `settings paths`, `settings read KEY KEY` | `CassandraPaths`, `SettingValue[]` |
- * | `settings edit KEY=VALUE REMOVED_KEY` | a boolean |
+ * | `settings edit KEY=VALUE REMOVED_KEY`, `settings-save save KEY=VALUE KEY=VALUE` | a boolean |
  * | `results targets`, outside a cluster | a list of keys |
  * | `results values STAGE`, `results value-of STAGE KEY`, unless `runStage` ran it | `NodeValue[]` |
  * | `sleep MS`, `remove PATH`, `release MS`, `machines stop KEY`, `machines delete KEY` | none |

@@ -102,6 +102,11 @@ export class Scripted extends ScriptedInterfaces {
     return exactJson(this.#jmx(call, options) ?? null);
   }
 
+  setAttribute(bean, attribute, { val }) {
+    const { before, after } = this.#jmx(`jmx set ${bean} ${attribute} ${val}`, '{}');
+    return { before: { val: before }, after: { val: after } };
+  }
+
   beanNames(pattern, options) {
     return this.#jmx(`jmx names ${pattern}`, options);
   }

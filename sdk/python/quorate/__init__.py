@@ -44,6 +44,7 @@ from .files import Files as Files
 from .files import FilesHost
 from .files import Upload as Upload
 from .jmx import JMX_UNAVAILABLE as JMX_UNAVAILABLE
+from .jmx import AttributeChange as AttributeChange
 from .jmx import AttributeValue as AttributeValue
 from .jmx import Jmx as Jmx
 from .jmx import JmxHost

@@ -49,11 +49,12 @@ class ServiceHost(Protocol):
 
 
 class SettingsHost(Protocol):
-    """The contract's interfaces `settings` and `settings-change`."""
+    """The contract's interfaces `settings`, `settings-change` and `settings-save`."""
 
     def cassandra_paths(self) -> CassandraPaths: ...
     def read_settings(self, keys: list[str]) -> list[SettingValue]: ...
     def edit_settings(self, edits: Mapping[str, str | None]) -> bool: ...
+    def save_settings(self, settings: Mapping[str, str]) -> bool: ...
 
 
 class Settings:
@@ -78,3 +79,12 @@ class Settings:
         """
         words([*edits, *(value for value in edits.values() if value is not None)])
         return self._host.edit_settings(edits)
+
+    def save(self, settings: Mapping[str, str]) -> bool:
+        """Saves values that Cassandra already runs with, without a restart. Returns whether the file has changed.
+
+        Saves all if Cassandra shows each value, and otherwise none. wit/world.wit must import
+        `settings-save`, and the manifest's `saved_settings` must list the keys.
+        """
+        words([*settings, *settings.values()])
+        return self._host.save_settings(settings)

@@ -10,6 +10,7 @@ from componentize_py_types import Err
 import quorate
 from quorate import (
     Args,
+    AttributeChange,
     CassandraPaths,
     Done,
     Failure,
@@ -24,6 +25,7 @@ from quorate import (
     manifest,
 )
 from quorate.documents import from_document
+from quorate.jmx import WritableValue
 from quorate.mistake import in_words
 from quorate.sent import as_document, told
 
@@ -60,10 +62,12 @@ cql = _interface("cql")
 cql_change = _interface("cql_change")
 jmx = _interface("jmx")
 jmx_change = _interface("jmx_change")
+jmx_write = _interface("jmx_write")
 machines = _interface("machines")
 service = _interface("service")
 settings = _interface("settings")
 settings_change = _interface("settings_change")
+settings_save = _interface("settings_save")
 results = _interface("results")
 
 
@@ -162,6 +166,10 @@ class _Host:
     def invoke_jmx(self, operation: str, options: str) -> str:
         return _asked(_granted(jmx_change, "jmx-change").invoke, operation, options)
 
+    def set_attribute(self, bean: str, attribute: str, value: WritableValue) -> AttributeChange:
+        change = _asked(_granted(jmx_write, "jmx-write").set, bean, attribute, _attribute_variant(value))
+        return AttributeChange(change.before.value, change.after.value)
+
     def create_machine(self) -> str:
         return _asked(_granted(machines, "machines").create)
 
@@ -229,6 +237,10 @@ class _Host:
         edit = _granted(settings_change, "settings-change").edit
         return _block(edit, [settings_change.SettingEdit(key, value) for key, value in edits.items()])
 
+    def save_settings(self, running: dict[str, str]) -> bool:
+        save = _granted(settings_save, "settings-save").save
+        return _block(save, [settings_save.RunningSetting(key, value) for key, value in running.items()])
+
     def job_targets(self) -> list[str]:
         return _granted(results, "results").targets()
 
@@ -249,6 +261,16 @@ class _Host:
 
     def add_finding(self, text: str) -> None:
         _asked(_granted(results, "results").add_finding, text)
+
+
+def _attribute_variant(value: WritableValue) -> Any:
+    if isinstance(value, str):
+        return jmx_write.AttributeValue_Text(value)
+    if isinstance(value, bool):
+        return jmx_write.AttributeValue_Boolean(value)
+    if isinstance(value, int):
+        return jmx_write.AttributeValue_Integer(value)
+    return jmx_write.AttributeValue_Number(value)
 
 
 def _setting_value(value: Any) -> SettingValue:

@@ -1,6 +1,7 @@
-"""MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, and `jmx-change` to invoke."""
+"""MBeans: `node.jmx`. wit/world.wit must import `jmx` to read, `jmx-write` to set, and `jmx-change` to invoke."""
 
 import json
+import math
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -10,6 +11,8 @@ from .sent import Failure, as_document, limit_ms, words
 
 JMX_UNAVAILABLE = "jmx-unavailable"
 """The code of a `Failure` after which nodetool may still be able to read the node."""
+
+WritableValue = str | bool | int | float
 
 
 def bean_property(name: str, key: str) -> str | None:
@@ -34,12 +37,22 @@ class AttributeValue:
         return self.value
 
 
+@dataclass(frozen=True)
+class AttributeChange:
+    """The values of an attribute that was set."""
+
+    before: WritableValue
+    after: WritableValue
+    """The value that Cassandra shows afterwards. It may spell a text in its own way."""
+
+
 class JmxHost(Protocol):
-    """The contract's interfaces `jmx` and `jmx-change`. Options and values are JSON."""
+    """The contract's interfaces `jmx`, `jmx-change` and `jmx-write`. Options and read values are JSON."""
 
     def read_attributes(self, attributes: list[tuple[str, str]], options: str) -> list[str | Failure]: ...
     def bean_names(self, pattern: str, options: str) -> list[str]: ...
     def invoke_jmx(self, operation: str, options: str) -> str: ...
+    def set_attribute(self, bean: str, attribute: str, value: WritableValue) -> AttributeChange: ...
 
 
 class Jmx:
@@ -75,6 +88,22 @@ class Jmx:
         """Invokes a listed operation at most once. After the `Failure` `lost`, it may still be running."""
         document = json.dumps(as_document(operation=operation, **members))
         return json.loads(self._host.invoke_jmx(document, _options(node, timeout_ms)))
+
+    def set(self, bean: str, attribute: str, value: WritableValue) -> AttributeChange:
+        """Sets an attribute on the current node at most once. The manifest's `writable_attributes` must list it."""
+        words([bean, attribute])
+        if isinstance(value, str):
+            words([value])
+        elif not _is_bool_or_number(value):
+            expected = "a str, a bool, an int of 64 bits or a finite float"
+            raise Failure("invalid", f"cannot set {attribute}: expected {expected}, got {value!r}")
+        return self._host.set_attribute(bean, attribute, value)
+
+
+def _is_bool_or_number(value: object) -> bool:
+    if isinstance(value, int):
+        return -(2**63) <= value < 2**63
+    return isinstance(value, float) and math.isfinite(value)
 
 
 def _options(node: str | None, timeout_ms: float | None) -> str:

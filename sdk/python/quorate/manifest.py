@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Literal, Sequence, TypeVar, get_args
 
-from .contract import Argument, ArgumentRole, CommandHelp, CommandRole, PlanContext, Stage
+from .contract import Argument, ArgumentRole, CommandHelp, CommandRole, PlanContext, Stage, WritableAttribute
 from .documents import from_document
 from .files import Upload
 from .sent import Failure, as_document
@@ -208,6 +208,8 @@ def command(
     no_canary: str | None = None,
     dry_run_stages: Sequence[str] = (),
     jmx_operations: Sequence[str] = (),
+    writable_attributes: Sequence[tuple[str, str]] = (),
+    saved_settings: Sequence[str] = (),
 ) -> Callable[[Run], Run]:
     """Makes a function the command of this component.
 
@@ -223,7 +225,8 @@ def command(
     work without it. With `optional_ring`, a job that lists new hosts runs on them alone and reads
     no ring. With `report`, standard output has only the answer: remote output, then the report.
     `permissions` names what it needs besides its imports, such as `report-repairs`. Give `roles`,
-    even if the list is empty. `contract.Manifest` describes it and the other parameters.
+    even if the list is empty. `writable_attributes` has pairs of a bean's pattern and an attribute's
+    name. `contract.Manifest` describes these and the other parameters.
     """
     _check_name("command", name)
     _check_word("impact", impact, Impact)
@@ -255,7 +258,9 @@ def command(
         writable_directories=_list(writable_directories) or None,
         beans=_list(beans) or None,
         jmx_operations=_list(jmx_operations) or None,
+        writable_attributes=[_writable_attribute(pair) for pair in _list(writable_attributes)] or None,
         settings=_list(settings) or None,
+        saved_settings=_list(saved_settings) or None,
         roles=None if roles is None else _list(roles),
         heal_through=heal_through,
         help=help,
@@ -320,6 +325,13 @@ def _list(given: Sequence[T]) -> list[T]:
     if isinstance(given, str):
         raise TypeError(f"expected a list, got {given!r}")
     return list(given)
+
+
+def _writable_attribute(pair: tuple[str, str]) -> WritableAttribute:
+    match pair:
+        case (str(bean), str(attribute)):
+            return {"bean": bean, "attribute": attribute}
+    raise TypeError(f"writable_attributes takes a list of pairs (bean, attribute), but has {pair!r}")
 
 
 def _is_upload(value: Any) -> bool:

@@ -32,6 +32,11 @@ class BlocksAndResults(unittest.TestCase):
         node.stop_cassandra(drain=False)
         self.assertRaisesRegex(Failure, "no unit", node.start_cassandra)
 
+    def test_running_settings_are_saved(self) -> None:
+        settings = Scripted(("settings-save save a=64MiB/s b.c=true", True)).node().settings
+        self.assertRaisesRegex(Failure, "is a number", settings.save, {"a": 1})
+        self.assertIs(settings.save({"a": "64MiB/s", "b.c": "true"}), True)
+
     def test_later_stage_reads_all_values(self) -> None:
         first = Scripted(("settings read a", [SettingValue("items", items=("x", "y"))]))
         second = Scripted(("settings read a", Failure("paths", "no")))

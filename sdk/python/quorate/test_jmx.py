@@ -1,8 +1,9 @@
-"""Tests of reads over JMX."""
+"""Tests of calls over JMX."""
 
 import unittest
+from unittest import mock
 
-from quorate import JMX_UNAVAILABLE, AttributeValue, Failure, bean_property
+from quorate import JMX_UNAVAILABLE, AttributeChange, AttributeValue, Failure, bean_property, command, manifest
 from quorate.testing import Scripted
 
 
@@ -30,3 +31,27 @@ class JmxCalls(unittest.TestCase):
         jmx = Scripted(("jmx invoke bulk-load /k/t on n2", None), ("jmx invoke count-repairs", 2)).node().jmx
         self.assertIsNone(jmx.invoke("bulk-load", directory="/k/t", node="n2"))
         self.assertEqual(jmx.invoke("count-repairs"), 2)
+
+    def test_set_returns_both_values(self) -> None:
+        for value, shown in [("a b", "a b"), (True, "true"), (-(2**63), "-9223372036854775808"), (0.5, "0.5")]:
+            jmx = Scripted((f"jmx set d:k=a V {shown}", {"before": 1, "after": value})).node().jmx
+            self.assertEqual(jmx.set("d:k=a", "V", value), AttributeChange(1, value))
+
+    def test_set_checks_its_value_before_the_call(self) -> None:
+        refused = [None, [1], b"a", "\ud83c", 2**63, float("nan"), float("inf")]
+        for value, code in [(1, JMX_UNAVAILABLE), *((value, "invalid") for value in refused)]:
+            with self.assertRaises(Failure) as caught:
+                Scripted().node().jmx.set("d:k=a", "V", value)
+            self.assertEqual(caught.exception.code, code)
+
+    def test_manifest_has_only_the_given_lists(self) -> None:
+        def described(**lists: object) -> dict[str, object]:
+            with mock.patch.object(manifest, "exported", None):
+                command(name="a", version="1", summary="s", impact="none", **lists)(lambda node, args: None)
+                return manifest.exported.manifest
+
+        given = described(writable_attributes=[("d:*", "V")], saved_settings=["a"], roles=[])
+        added = {key: given[key] for key in given.keys() - described().keys()}
+        attributes = [{"bean": "d:*", "attribute": "V"}]
+        self.assertEqual(added, {"writable-attributes": attributes, "saved-settings": ["a"], "roles": []})
+        self.assertRaisesRegex(TypeError, "list of pairs", described, writable_attributes=("d:*", "V"))

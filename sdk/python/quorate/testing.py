@@ -7,7 +7,8 @@ from dataclasses import asdict, replace
 from typing import Any, Callable, Union
 
 from quorate import Claimed, Content, CqlRows, Failure, FileFacts, Finished, Machine, Node, NodeFacts, Output
-from quorate import JMX_UNAVAILABLE, CassandraPaths, Done, NodeValue, Outcome
+from quorate import JMX_UNAVAILABLE, AttributeChange, CassandraPaths, Done, NodeValue, Outcome
+from quorate.jmx import WritableValue
 from quorate.scripted_interfaces import ScriptedInterfaces
 
 Reply = Union[
@@ -44,6 +45,7 @@ class Scripted(ScriptedInterfaces):
     `jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE` takes a list with a value or a `Failure` for each
     attribute, and `jmx names PATTERN` a list of names. `jmx invoke NAME [KEYSPACE TABLE] [PATH]`
     takes the result. All end in ` on KEY` if they name a node.
+    `jmx set BEAN ATTRIBUTE VALUE` takes `{"before": …, "after": …}`; a text has no quotes in the call.
     Unless a `jmx` call is next in the script, they fail with `jmx-unavailable`.
     `ScriptedInterfaces` and `ScriptedResults` list the other calls.
     """
@@ -152,6 +154,10 @@ class Scripted(ScriptedInterfaces):
     def invoke_jmx(self, operation: str, options: str) -> str:
         members = map(json.loads(operation).get, ["operation", "keyspace", "table", "directory"])
         return json.dumps(self._jmx(" ".join(["jmx invoke", *filter(None, members)]), options))
+
+    def set_attribute(self, bean: str, attribute: str, value: WritableValue) -> AttributeChange:
+        shown = value if isinstance(value, str) else json.dumps(value)
+        return AttributeChange(**self._jmx(f"jmx set {bean} {attribute} {shown}", "{}"))
 
     def query_peer(self, key: str, text: bytes, args: list[str], options: str) -> Finished:
         interpreter = json.loads(options).get("interpreter", "")

@@ -13,6 +13,7 @@ import (
 //	settings paths                          quorate.CassandraPaths
 //	settings read KEY KEY                   []quorate.SettingValue
 //	settings edit KEY=VALUE REMOVED_KEY     bool
+//	settings-save save KEY=VALUE KEY=VALUE  bool
 
 func typedReply[T any](host *Scripted, call string) (T, error) {
 	host.test.Helper()
@@ -64,6 +65,15 @@ func (s *Scripted) EditSettings(edits []quorate.SettingEdit) (bool, error) {
 		if !edit.Remove {
 			call += "=" + edit.Value
 		}
+	}
+	return typedReply[bool](s, call)
+}
+
+// SaveSettings implements [quorate.SettingsSaveHost].
+func (s *Scripted) SaveSettings(settings []quorate.RunningSetting) (bool, error) {
+	call := "settings-save save"
+	for _, setting := range settings {
+		call += " " + setting.Key + "=" + setting.Value
 	}
 	return typedReply[bool](s, call)
 }

@@ -36,6 +36,12 @@ func TestEachBlockIsOneCall(t *testing.T) {
 	}
 }
 
+func TestRunningSettingsAreSaved(t *testing.T) {
+	node := nodeOn(Script(t, Reply{Call: "settings-save save a=64MiB/s b.c=true", Value: true}))
+	settings := []quorate.RunningSetting{{Key: "a", Value: "64MiB/s"}, {Key: "b.c", Value: "true"}}
+	assertEqual(t, must(quorate.SaveSettings(node, settings...)), true)
+}
+
 func TestLaterStageReadsAllValues(t *testing.T) {
 	items := []quorate.SettingValue{{Kind: "items", Items: []string{"x", "y"}}}
 	cluster := Cluster(t,

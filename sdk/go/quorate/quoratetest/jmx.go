@@ -1,6 +1,7 @@
 package quoratetest
 
 import (
+	"encoding/json"
 	"strings"
 
 	"component/quorate"
@@ -11,6 +12,7 @@ import (
 //	jmx read BEAN ATTRIBUTE BEAN ATTRIBUTE  []any, with a value or an error for each attribute
 //	jmx names PATTERN                       []string
 //	jmx invoke NAME KEYSPACE TABLE PATH     the result; absent members are left out
+//	jmx set BEAN ATTRIBUTE VALUE            quorate.AttributeChange; a text has no quotes in the call
 //
 // All end in ` on KEY` if the options name a node. Unless a `jmx` call is next in the script, they
 // fail with `jmx-unavailable`.
@@ -71,4 +73,38 @@ func (s *Scripted) InvokeJMX(operation, options string) (string, error) {
 	}
 	reply := s.nextJMX(call, options)
 	return s.encode(reply.Value), reply.Err
+}
+
+// SetAttribute implements [quorate.JMXWriteHost].
+func (s *Scripted) SetAttribute(bean, attribute string, value any) (quorate.AttributeChange, error) {
+	shown, isText := value.(string)
+	if !isText {
+		shown = s.encode(value)
+	}
+	reply := s.nextJMX("jmx set "+bean+" "+attribute+" "+shown, "{}")
+	if reply.Err != nil {
+		return quorate.AttributeChange{}, reply.Err
+	}
+	change, isTyped := reply.Value.(quorate.AttributeChange)
+	if !isTyped {
+		change, _ = quorate.Convert[quorate.AttributeChange](reply.Value)
+	}
+	return quorate.AttributeChange{Before: s.writableValue(change.Before), After: s.writableValue(change.After)}, nil
+}
+
+// writableValue gives a value of a reply the type that the real host returns.
+func (s *Scripted) writableValue(value any) any {
+	switch value.(type) {
+	case string, bool, float64:
+		return value
+	}
+	number := json.Number(s.encode(value))
+	if whole, err := number.Int64(); err == nil {
+		return whole
+	}
+	fraction, err := number.Float64()
+	if err != nil {
+		s.test.Fatalf("`jmx set` needs a quorate.AttributeChange of strings, bools or numbers, got %s", number)
+	}
+	return fraction
 }

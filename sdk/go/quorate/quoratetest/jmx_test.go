@@ -1,6 +1,8 @@
 package quoratetest
 
 import (
+	"encoding/json"
+	"math"
 	"testing"
 
 	"component/quorate"
@@ -33,4 +35,25 @@ func TestOperationReturnsItsResult(t *testing.T) {
 	node := nodeOn(Script(t, Reply{Call: "jmx invoke bulk-load /k/t on n2"}))
 	load := quorate.JMXOperation{Operation: "bulk-load", Directory: "/k/t"}
 	assertEqual(t, must(quorate.InvokeJMX[any](node, load, quorate.JMXOptions{Node: "n2"})) == nil, true)
+}
+
+func TestSetReturnsBothValues(t *testing.T) {
+	for shown, value := range map[string]any{"a b": "a b", "true": true, "-5": int8(-5), "5": uint(5), "0.5": float32(0.5)} {
+		for _, reply := range []any{quorate.AttributeChange{Before: 1, After: 2.0}, json.RawMessage(`{"before":1,"after":2.0}`)} {
+			node := nodeOn(Script(t, Reply{Call: "jmx set d:k=a V " + shown, Value: reply}))
+			change := must(quorate.SetAttribute(node, "d:k=a", "V", value))
+			assertEqual(t, change, quorate.AttributeChange{Before: int64(1), After: 2.0})
+		}
+	}
+}
+
+func TestSetChecksItsValueBeforeTheCall(t *testing.T) {
+	code := func(value any) string {
+		_, err := quorate.SetAttribute(nodeOn(Script(t)), "d:k=a", "V", value)
+		return err.(*quorate.Failure).Code
+	}
+	assertEqual(t, code(1), quorate.JMXUnavailable)
+	for _, value := range []any{nil, []int{1}, "\xff", uint64(1 << 63), math.NaN(), math.Inf(1)} {
+		assertEqual(t, code(value), "invalid")
+	}
 }
