@@ -20,6 +20,12 @@ test('each block is one call', () => {
   assert.throws(() => node.startCassandra(), /no unit/);
 });
 
+test('an edit has the name of its interface, or the released one', () => {
+  const { settings } = new Scripted(['settings-change edit a=1', true], ['settings edit a=1', true]).node();
+  assert.equal(settings.edit({ a: '1' }), true);
+  assert.throws(() => settings.edit({ a: '2' }), /`settings-change edit a=1`, got `settings-change edit a=2`/);
+});
+
 test('running settings are saved', () => {
   const { settings } = new Scripted(['settings-save save a_b=64MiB/s b.c=true', true]).node();
   assert.throws(() => settings.save({ a: null }), { code: 'invalid' });

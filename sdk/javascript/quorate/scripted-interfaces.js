@@ -141,7 +141,7 @@ export class ScriptedInterfaces extends ScriptedResults {
   /** @type {import('./blocks.js').SettingsHost['editSettings']} */
   editSettings = (edits) => {
     const changes = edits.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`));
-    return Boolean(this.#next(['settings edit', ...changes].join(' ')));
+    return Boolean(this.#next(['settings-change edit', ...changes].join(' ')));
   };
 
   /** @type {import('./blocks.js').SettingsHost['saveSettings']} */

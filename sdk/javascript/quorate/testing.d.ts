@@ -44,7 +44,7 @@ export function exited(code?: number, stderr?: string, stdout?: string): Finishe
  * | `machines create`, `machines find KEY` | `Machine`, or none if `find` finds none |
  * | `service check-may-start`, `service stop [no-drain]`, `service start` | none, or `exited(…)` |
  * | `settings paths`, `settings read KEY KEY` | `CassandraPaths`, `SettingValue[]` |
- * | `settings edit KEY=VALUE REMOVED_KEY`, `settings-save save KEY=VALUE KEY=VALUE` | a boolean |
+ * | `settings-change edit KEY=VALUE REMOVED_KEY`, `settings-save save KEY=VALUE KEY=VALUE` | a boolean |
  * | `results targets`, outside a cluster | a list of keys |
  * | `results values STAGE`, `results value-of STAGE KEY`, unless `runStage` ran it | `NodeValue[]` |
  * | `sleep MS`, `remove PATH`, `release MS`, `machines stop KEY`, `machines delete KEY` | none |

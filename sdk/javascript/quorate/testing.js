@@ -48,7 +48,8 @@ export class Scripted extends ScriptedInterfaces {
 
   constructor(...script) {
     super((call) => this.#next(call));
-    this.#script = script;
+    // Released tests have the earlier name of this call.
+    this.#script = script.map(([call, reply]) => [call.replace(/^settings edit\b/, 'settings-change edit'), reply]);
   }
 
   /** The node `n1` on this host; facts replace those of `FACTS`. */

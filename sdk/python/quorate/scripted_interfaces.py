@@ -26,7 +26,7 @@ class ScriptedInterfaces(ScriptedResults):
     `backups job-state JOB`: a string; `backups report`: None; `service check-may-start`,
     `service stop [no-drain]` and `service start`: None or `exited(…)`; `settings paths`:
     `CassandraPaths`; `settings read KEY KEY`: a list of `SettingValue`;
-    `settings edit KEY=VALUE REMOVED_KEY` and `settings-save save KEY=VALUE KEY=VALUE`: a bool.
+    `settings-change edit KEY=VALUE REMOVED_KEY` and `settings-save save KEY=VALUE KEY=VALUE`: a bool.
     """
 
     def __init__(self) -> None:
@@ -148,7 +148,7 @@ class ScriptedInterfaces(ScriptedResults):
 
     def edit_settings(self, edits: Mapping[str, str | None]) -> bool:
         changes = (key if value is None else f"{key}={value}" for key, value in edits.items())
-        return bool(self._next(" ".join(["settings edit", *changes])))
+        return bool(self._next(" ".join(["settings-change edit", *changes])))
 
     def save_settings(self, settings: Mapping[str, str]) -> bool:
         pairs = (f"{key}={value}" for key, value in settings.items())

@@ -32,6 +32,12 @@ class BlocksAndResults(unittest.TestCase):
         node.stop_cassandra(drain=False)
         self.assertRaisesRegex(Failure, "no unit", node.start_cassandra)
 
+    def test_edit_has_its_interface_name_or_the_released_one(self) -> None:
+        host = Scripted(("settings-change edit a=1", True), ("settings edit a=1", True))
+        self.assertTrue(host.node().settings.edit({"a": "1"}))
+        with self.assertRaisesRegex(AssertionError, "`settings-change edit a=1`, got `settings-change edit a=2`"):
+            host.node().settings.edit({"a": "2"})
+
     def test_running_settings_are_saved(self) -> None:
         settings = Scripted(("settings-save save a=64MiB/s b.c=true", True)).node().settings
         self.assertRaisesRegex(Failure, "is a number", settings.save, {"a": 1})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import asdict, replace
 from typing import Any, Callable, Union
 
@@ -52,7 +53,8 @@ class Scripted(ScriptedInterfaces):
 
     def __init__(self, *script: tuple[str, Reply]) -> None:
         super().__init__()
-        self._script = list(script)
+        # Released tests have the earlier name of this call.
+        self._script = [(re.sub(r"^settings edit\b", "settings-change edit", call), reply) for call, reply in script]
         self.shown: list[str] = []
         """Progress as `> PHRASE` and log lines as `LEVEL: TEXT`, in order."""
         self.options: list[dict[str, Any]] = []

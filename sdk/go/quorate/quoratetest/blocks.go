@@ -12,7 +12,7 @@ import (
 //	service stop, service stop no-drain     the same
 //	settings paths                          quorate.CassandraPaths
 //	settings read KEY KEY                   []quorate.SettingValue
-//	settings edit KEY=VALUE REMOVED_KEY     bool
+//	settings-change edit KEY=VALUE REMOVED  bool
 //	settings-save save KEY=VALUE KEY=VALUE  bool
 
 func typedReply[T any](host *Scripted, call string) (T, error) {
@@ -59,7 +59,7 @@ func (s *Scripted) ReadSettings(keys []string) ([]quorate.SettingValue, error) {
 
 // EditSettings implements [quorate.SettingsChangeHost].
 func (s *Scripted) EditSettings(edits []quorate.SettingEdit) (bool, error) {
-	call := "settings edit"
+	call := "settings-change edit"
 	for _, edit := range edits {
 		call += " " + edit.Key
 		if !edit.Remove {

@@ -36,6 +36,13 @@ func TestEachBlockIsOneCall(t *testing.T) {
 	}
 }
 
+func TestEditHasItsInterfaceNameOrTheReleasedOne(t *testing.T) {
+	for _, call := range []string{"settings-change edit a=1", "settings edit a=1"} {
+		node := nodeOn(Script(t, Reply{Call: call, Value: true}))
+		assertEqual(t, must(quorate.EditSettings(node, quorate.SettingEdit{Key: "a", Value: "1"})), true)
+	}
+}
+
 func TestRunningSettingsAreSaved(t *testing.T) {
 	node := nodeOn(Script(t, Reply{Call: "settings-save save a=64MiB/s b.c=true", Value: true}))
 	settings := []quorate.RunningSetting{{Key: "a", Value: "64MiB/s"}, {Key: "b.c", Value: "true"}}

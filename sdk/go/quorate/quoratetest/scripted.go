@@ -4,6 +4,7 @@ package quoratetest
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,13 @@ type Reply struct {
 
 // Script makes a host that expects these calls, all of them.
 func Script(test testing.TB, script ...Reply) *Scripted {
+	script = slices.Clone(script)
+	for index, reply := range script {
+		// Released tests have the earlier name of this call.
+		if edits, isReleased := strings.CutPrefix(reply.Call, "settings edit"); isReleased {
+			script[index].Call = "settings-change edit" + edits
+		}
+	}
 	host := &Scripted{NowMS: 1_767_225_600_000, script: script, test: test}
 	test.Cleanup(func() {
 		for _, left := range host.script {
