@@ -41,7 +41,8 @@ func ResultsOf(node *Node) Results { return Results{resultsHost(node.host)} }
 // Targets returns the keys of all targets of the job.
 func (r Results) Targets() []string { return r.host.JobTargets() }
 
-// SetValue sets the value that later stages can read: at most 8 KiB as JSON.
+// SetValue sets the value that later stages can read. The targets share 64 MiB of JSON equally, but
+// the limit of one run is at least 8 KiB and at most 4 MiB.
 func (r Results) SetValue(value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {

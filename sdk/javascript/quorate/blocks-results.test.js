@@ -53,12 +53,21 @@ test('refused results change nothing', () => {
   const host = new Scripted();
   const { results } = host.node();
   for (const value of [NaN, 1n, [new Set()]]) assert.throws(() => results.setValue(value), /cannot encode/);
-  assert.throws(() => results.setValue('ä'.repeat(4096)), /limit is 8192/);
+  assert.throws(() => results.setValue('ä'.repeat(2 << 20)), /limit is 4194304/);
   assert.throws(() => results.print('x'.repeat(4 << 20)), /limit is 4194304/);
   assert.throws(() => results.printTable(['A'], [[]]), /one cell/);
   assert.throws(() => results.printTable(['A', 'B'], ['n1']), /must be an array/);
   assert.throws(() => results.addFinding(' '), /needs a text/);
   assert.deepEqual([host.value, host.report], [undefined, []]);
+});
+
+test('the targets share the budget for values', () => {
+  for (const [targets, limit] of [[1, 4 << 20], [64, 1 << 20], [10_000, 8 << 10]]) {
+    const host = new Scripted();
+    host.beginRun(targets);
+    host.node().results.setValue('x'.repeat(limit - 2));
+    assert.throws(() => host.node().results.setValue('x'.repeat(limit - 1)), { code: 'too-large' });
+  }
 });
 
 test('the variable of a secret keeps its spelling', () => {

@@ -16,7 +16,10 @@ export interface NodeValue<T = unknown> {
 export interface Results {
   /** Returns the keys of all targets of the job. */
   targets(): string[];
-  /** Sets the value that later stages can read: at most 8 KiB as JSON. Its keys keep their spelling. */
+  /**
+   * Sets the value that later stages can read. Its keys keep their spelling. The targets share 64 MiB
+   * of JSON equally, but the limit of one run is at least 8 KiB and at most 4 MiB.
+   */
   setValue(value: unknown): void;
   /** Returns the results of an earlier stage: one for each target, also if it has no value. */
   values<T = unknown>(stage: string): NodeValue<T>[];

@@ -4,7 +4,9 @@ import { Failure, bytes } from './sent.js';
 /** @typedef {import('./results.js').NodeValue} NodeValue */
 /** @typedef {import('./results.js').ResultsHost} ResultsHost */
 
-const MAX_VALUE_BYTES = 8 << 10;
+const MIN_VALUE_LIMIT_BYTES = 8 << 10;
+const MAX_VALUE_BYTES_OF_RUN = 4 << 20;
+const MAX_VALUE_BYTES_OF_STAGE = 64 << 20;
 const MAX_FINDING_BYTES = 1_000;
 const MAX_REPORT_BYTES_OF_RUN = 4 << 20;
 const MAX_REPORT_BYTES_OF_STAGE = 32 << 20;
@@ -17,6 +19,7 @@ function checkSize(subject, size, limit) {
 
 export class ScriptedResults {
   #next;
+  #valueLimit = MAX_VALUE_BYTES_OF_RUN;
   #reportBytes = 0;
   #reportLimit = MAX_REPORT_BYTES_OF_RUN;
   /** @type {unknown} */
@@ -37,6 +40,8 @@ export class ScriptedResults {
   /** @param {number} targetCount */
   beginRun(targetCount) {
     [this.value, this.report, this.#reportBytes] = [undefined, [], 0];
+    const share = Math.min(MAX_VALUE_BYTES_OF_RUN, Math.floor(MAX_VALUE_BYTES_OF_STAGE / targetCount));
+    this.#valueLimit = Math.max(MIN_VALUE_LIMIT_BYTES, share);
     this.#reportLimit = Math.min(MAX_REPORT_BYTES_OF_RUN, Math.floor(MAX_REPORT_BYTES_OF_STAGE / targetCount));
   }
 
@@ -44,7 +49,7 @@ export class ScriptedResults {
 
   /** @type {ResultsHost['setValue']} */
   setValue = (json) => {
-    checkSize("the run's value", bytes(json).length, MAX_VALUE_BYTES);
+    checkSize("the run's value", bytes(json).length, this.#valueLimit);
     this.value = JSON.parse(json);
   };
 

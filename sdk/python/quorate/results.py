@@ -45,7 +45,8 @@ class Results:
         return self._host.job_targets()
 
     def set_value(self, value: object) -> None:
-        """Sets the value that later stages can read: at most 8 KiB as JSON."""
+        """Sets the value that later stages can read. The targets share 64 MiB of JSON equally, but
+        the limit of one run is at least 8 KiB and at most 4 MiB."""
         try:
             text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
         except (TypeError, ValueError) as error:

@@ -7,7 +7,9 @@ from typing import Any
 from .results import NodeValue
 from .sent import Failure
 
-_MAX_VALUE_BYTES = 8 << 10
+_MIN_VALUE_LIMIT_BYTES = 8 << 10
+_MAX_VALUE_BYTES_OF_RUN = 4 << 20
+_MAX_VALUE_BYTES_OF_STAGE = 64 << 20
 _MAX_FINDING_BYTES = 1_000
 _MAX_REPORT_BYTES_OF_RUN = 4 << 20
 _MAX_REPORT_BYTES_OF_STAGE = 32 << 20
@@ -30,6 +32,8 @@ class ScriptedResults(ABC):
         """The value that was set last."""
         self.report: list[dict[str, Any]] = []
         """Each item as `{"text": …}`, `{"table": {"columns": …, "rows": …}}` or `{"finding": …}`."""
+        share = min(_MAX_VALUE_BYTES_OF_RUN, _MAX_VALUE_BYTES_OF_STAGE // target_count)
+        self._value_limit = max(_MIN_VALUE_LIMIT_BYTES, share)
         self._report_bytes = 0
         self._report_limit = min(_MAX_REPORT_BYTES_OF_RUN, _MAX_REPORT_BYTES_OF_STAGE // target_count)
 
@@ -41,7 +45,7 @@ class ScriptedResults(ABC):
         return list(self._targets or self._next("results targets"))
 
     def set_value(self, text: str) -> None:
-        _check_size("the run's value", len(text.encode()), _MAX_VALUE_BYTES)
+        _check_size("the run's value", len(text.encode()), self._value_limit)
         self.value = json.loads(text)
 
     def stage_values(self, stage: str) -> list[NodeValue]:

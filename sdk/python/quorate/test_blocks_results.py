@@ -59,12 +59,21 @@ class BlocksAndResults(unittest.TestCase):
         host = Scripted()
         results = host.node().results
         self.assertRaisesRegex(Failure, "cannot encode", results.set_value, float("nan"))
-        self.assertRaisesRegex(Failure, "limit is 8192", results.set_value, "ä" * 4096)
+        self.assertRaisesRegex(Failure, "limit is 4194304", results.set_value, "ä" * (2 << 20))
         self.assertRaisesRegex(Failure, "limit is 4194304", results.print, "x" * (4 << 20))
         self.assertRaisesRegex(Failure, "one cell", results.print_table, ["A"], [[]])
         self.assertRaisesRegex(Failure, "must be a list", results.print_table, ["A", "B"], ["n1"])
         self.assertRaisesRegex(Failure, "needs a text", results.add_finding, " ")
         self.assertEqual((host.value, host.report), (None, []))
+
+    def test_targets_share_the_budget_for_values(self) -> None:
+        for targets, limit in [(1, 4 << 20), (64, 1 << 20), (10_000, 8 << 10)]:
+            host = Scripted()
+            host._begin_run(targets)
+            host.node().results.set_value("x" * (limit - 2))
+            with self.assertRaises(Failure) as caught:
+                host.node().results.set_value("x" * (limit - 1))
+            self.assertEqual(caught.exception.code, "too-large")
 
     def test_secrets_are_options(self) -> None:
         host = Scripted(("shell a", exited()), ("script []", exited()))

@@ -75,7 +75,7 @@ func TestRefusedResultsChangeNothing(t *testing.T) {
 	results := quorate.ResultsOf(quorate.NewNode(host, Facts("5.0.4"), quorate.Context{}))
 	for expected, err := range map[string]error{
 		"cannot encode":    results.SetValue(func() {}),
-		"limit is 8192":    results.SetValue(strings.Repeat("ä", 4096)),
+		"value would have": results.SetValue(strings.Repeat("ä", 2<<20)),
 		"limit is 4194304": results.Print(strings.Repeat("x", 4<<20)),
 		"one cell":         results.PrintTable([]string{"A"}, [][]string{{}}),
 		"needs a text":     results.AddFinding(" "),
@@ -86,6 +86,14 @@ func TestRefusedResultsChangeNothing(t *testing.T) {
 	}
 	if err := results.AddFinding("late"); err != nil || host.Value != "" || len(host.Report) != 1 {
 		t.Error(err, host.RunResult)
+	}
+}
+
+func TestTargetsShareTheBudgetForValues(t *testing.T) {
+	for targets, limit := range map[int]int{1: 4 << 20, 64: 1 << 20, 10_000: 8 << 10} {
+		run := RunResult{targetCount: targets}
+		assertEqual(t, run.SetValue(strings.Repeat("1", limit)) == nil, true)
+		assertEqual(t, run.SetValue(strings.Repeat("1", limit+1)).(*quorate.Failure).Code, "too-large")
 	}
 }
 

@@ -15,7 +15,9 @@ import (
 //	results values STAGE, results value-of STAGE KEY  []quorate.NodeValue
 
 const (
-	maxValueBytes         = 8 << 10
+	minValueLimitBytes    = 8 << 10
+	maxValueBytesOfRun    = 4 << 20
+	maxValueBytesOfStage  = 64 << 20
 	maxFindingBytes       = 1_000
 	maxReportBytesOfRun   = 4 << 20
 	maxReportBytesOfStage = 32 << 20
@@ -63,7 +65,8 @@ func (r *RunResult) add(item ReportItem, texts ...string) error {
 
 // SetValue implements [quorate.ResultsHost].
 func (r *RunResult) SetValue(text string) error {
-	if err := checkSize("the run's value", len(text), maxValueBytes); err != nil {
+	share := min(maxValueBytesOfRun, maxValueBytesOfStage/max(r.targetCount, 1))
+	if err := checkSize("the run's value", len(text), max(minValueLimitBytes, share)); err != nil {
 		return err
 	}
 	r.Value = text
