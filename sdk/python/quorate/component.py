@@ -24,6 +24,7 @@ from quorate import (
     View,
     manifest,
 )
+from quorate.checks import plan_document
 from quorate.documents import from_document
 from quorate.jmx import WritableValue
 from quorate.mistake import in_words
@@ -337,15 +338,18 @@ def _json(value: Any, **how: Any) -> str:
     return told(json.dumps(value, ensure_ascii=False, **how))
 
 
-def _answer(function: Callable[[], Any]) -> str:
-    """What a function gives as JSON, or how it failed as the contract's error."""
+def _answer(function: Callable[[], Any], authored: object) -> str:
+    """Returns the function's result as JSON, or raises its failure as the contract's error.
+
+    An exception without a line of the author's is reported at the function `authored`.
+    """
     try:
         return _json(function())
     except Failure as failure:
         extra = _json(failure.extra, default=told, skipkeys=True) if failure.extra else ""
         error = types.Error(told(failure.code), told(failure.message), extra)
     except BaseException as other:  # `sys.exit` as well
-        error = types.Error("exception", in_words(other), "")
+        error = types.Error("exception", in_words(other, authored), "")
     raise Err(error)
 
 
@@ -372,10 +376,10 @@ class CommandPlugin:
                 check(_args(given))
             if plan := _exported().plan:
                 complete = {"nodes": [], "targets": [], "new-hosts": [], **given}
-                return {"stages": list(plan(_args(given), complete))}
+                return plan_document(plan(_args(given), complete))
             return {}
 
-        return _answer(planned)
+        return _answer(planned, _exported().plan)
 
     def run(self, node: str, context: str) -> str:
         def ran() -> dict[str, str]:
@@ -390,7 +394,7 @@ class CommandPlugin:
             notes = {"notes": current.notes} if current.notes else {}
             return {"status": status, "summary": outcome.summary, **notes}
 
-        return _answer(ran)
+        return _answer(ran, _exported().function)
 
 
 class StrategyPlugin:
@@ -412,10 +416,11 @@ class StrategyPlugin:
                 ]
             }
 
-        return _answer(proposed)
+        return _answer(proposed, _exported().function)
 
 
 if _EXPORTS:
+    _exported()  # A plugin without a command or a strategy fails the build.
     for _name, _guest in (("command_plugin", CommandPlugin), ("strategy_plugin", StrategyPlugin)):
         if _export := _interface(_name, _EXPORTS):
             _export.guest(_guest)

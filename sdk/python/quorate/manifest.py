@@ -6,7 +6,9 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Iterable, Literal, Sequence, TypeVar, get_args
 
+from .checks import check_parameters, check_value
 from .contract import Argument, ArgumentRole, CommandHelp, CommandRole, PlanContext, Stage, WritableAttribute
+from .contract import Manifest, PlanDocument, StrategyManifest
 from .documents import from_document
 from .files import Upload
 from .sent import Failure, as_document
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
 Impact = Literal["none", "load", "down"]
 ClusterChange = Literal["create", "delete"]
 ArgumentKind = Literal["text", "integer", "flag", "duration", "file", "upload"]
-Stages = Sequence[Stage | dict[str, Any]]
+Stages = Sequence[Stage | dict[str, Any]] | PlanDocument | dict[str, Any]
 Plan = Callable[["Args", PlanContext], Stages] | Callable[["Args", dict[str, Any]], Stages]
 T = TypeVar("T")
 
@@ -219,7 +221,8 @@ def command(
     nothing else is said. Gates are conditions beyond the host's own before a node counts as back.
     Programs are what `shell` may run; none: any. `check` refuses arguments, with a `Failure`, while
     nothing is touched yet. `plan` gets the arguments and the contract's `PlanContext`, and gives
-    stages as the contract writes them; `lighter_stages` names those with less than the impact.
+    stages as the contract writes them: a list, or `{"stages": […]}`. `lighter_stages` names those
+    with less than the impact.
     `variables` names the environment variables that it sets for its programs. `cluster_change` says
     that the command creates or deletes a whole cluster. With `optional_cql`, it imports CQL but can
     work without it. With `optional_ring`, a job that lists new hosts runs on them alone and reads
@@ -267,7 +270,12 @@ def command(
         no_canary=no_canary,
         minimum_host=minimum_host,
     )
-    return lambda run: _export(Exported(manifest, run, check, plan))
+    check_value("manifest", manifest, Manifest)
+    if check:
+        check_parameters("check", check, "args")
+    if plan:
+        check_parameters("plan", plan, "args", "context")
+    return lambda run: _export(Exported(manifest, run, check, plan), "the command", "node", "args")
 
 
 def strategy(
@@ -293,13 +301,15 @@ def strategy(
         needs=_list(needs) or None,
         minimum_host=minimum_host,
     )
-    return lambda propose: _export(Exported(manifest, propose))
+    check_value("manifest", manifest, StrategyManifest)
+    return lambda propose: _export(Exported(manifest, propose), "the strategy", "view", "args")
 
 
-def _export(new: Exported) -> Any:
+def _export(new: Exported, role: str, *parameters: str) -> Any:
     global exported
     if exported is not None:
         raise TypeError("a plugin can define only one command or strategy")
+    check_parameters(role, new.function, *parameters)
     exported = new
     return new.function
 

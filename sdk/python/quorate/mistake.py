@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import os
 import traceback
 
@@ -20,14 +21,23 @@ _LACKS = {
 _PROGRAMS = ("system", "fork", "posix_spawn", "execv", "execve")
 
 
-def in_words(error: BaseException) -> str:
-    """`plugin.py line 9: ValueError: …`, and why, where that isn't the author's to know."""
+def blame(function: object, error: Exception) -> Exception:
+    """Returns the error, whose place is now the definition of this function."""
+    vars(error)["_quorate_place"] = _definition(function)
+    return error
+
+
+def in_words(error: BaseException, function: object = None) -> str:
+    """Returns `ValueError: … (plugin.py line 9)`, with the reason if the plugin lacks something.
+
+    If the traceback has no line of the author's, the place is the definition of `function`.
+    """
     text = f"{type(error).__name__}: {error}"
     if isinstance(error, SyntaxError):
         text = f"{type(error).__name__}: {error.msg}"
     if why := _why(error):
         text += f"; {why}"
-    place = _place(error)
+    place = vars(error).get("_quorate_place") or _place(error) or _definition(function)
     return told(f"{text} ({place})" if place else text)
 
 
@@ -54,3 +64,9 @@ def _place(error: BaseException) -> str | None:
         if (directory + "/").startswith(_PROJECT + "/") and directory != _LIBRARY:
             return f"{os.path.basename(frame.filename)} line {frame.lineno}"
     return None
+
+
+def _definition(function: object) -> str | None:
+    if not inspect.isfunction(function):
+        return None
+    return f"{os.path.basename(function.__code__.co_filename)} line {function.__code__.co_firstlineno}"

@@ -4,9 +4,11 @@ import _socket
 import importlib
 import json
 import os
+import re
 import sys
 import time
 import unittest
+from functools import partial
 from types import SimpleNamespace
 from typing import Any, Callable, cast
 from unittest import mock
@@ -24,6 +26,7 @@ from quorate import (
     manifest,
     strategy,
 )
+from quorate.mistake import in_words
 from quorate.testing import FACTS, Scripted, exited
 
 
@@ -319,6 +322,48 @@ class Answers(unittest.TestCase):
             self.assertEqual(json.loads(plugin.describe())["lighter-stages"], ["c"])
             planned = json.loads(plugin.plan('{"cluster": "c", "arguments": {}}'))
         self.assertEqual(planned, {"stages": [{"name": "c", "once": True}]})
+
+    def load(self, source: str) -> Any:
+        """Runs the source as a project's plugin.py, and returns the component."""
+        path = os.path.dirname(os.path.dirname(__file__)) + "/plugin.py"
+        required = {"name": "a", "version": "1", "summary": "s", "impact": "none"}
+        self.enterContext(mock.patch.object(manifest, "exported", None))
+        exec(compile(source, path, "exec"), {"command": partial(command, **required), "argument": argument})
+        return self.component.CommandPlugin()
+
+    def test_plan_may_return_the_document(self) -> None:
+        for planned in ['{"stages": [{"name": "a"}]}', 'iter([{"name": "a"}])']:
+            plugin = self.load(f"command(plan=lambda *_: {planned})(print)")
+            self.assertEqual(plugin.plan('{"arguments": {}}'), '{"stages": [{"name": "a"}]}')
+
+    def test_wrong_result_names_its_function(self) -> None:
+        for planned in ["None", "'a'", "['a']", "{'name': 'a'}", "{'stages': 1}"]:
+            plugin = self.load(f"\ndef plan(args, context): return {planned}\ncommand(plan=plan)(print)")
+            with self.assertRaises(self.err) as raised:
+                plugin.plan('{"arguments": {}}')
+            self.assertRegex(raised.exception.value.message, r"plan returned .* stages .* \(plugin.py line 2\)$")
+        self.load("\n\ncommand()(lambda node, args: 'ok')")
+        self.assertRegex(self.failure_of(manifest.exported.function).message, r"'ok'.* \(plugin.py line 3\)$")
+
+    def test_mistake_fails_the_import_with_its_line(self) -> None:
+        for source, message in [
+            ("def f(context): ...\ncommand(plan=f)", "plan must take (args, context), but takes (context)"),
+            ("def f(a, b): ...\ncommand(check=f)", "check must take (args), but takes (a, b)"),
+            ("def f(a, b, *, c): ...\ncommand()(f)", "the command must take (node, args), but takes (a, b, c)"),
+            ("command(plan=[{}])", "plan must be a function of (args, context), got [{}]"),
+            ("command(version=1)", "manifest.version must be of the type str, got 1"),
+            ("command(roles=['bakup'])", "manifest.roles[0] must be one of reboots-machine, "),
+            ("command(help={'grop': 'data'})", "manifest.help has the unknown key 'grop'"),
+            ("command(arguments=[argument('a', 'integer', 'h', default=5)])", "manifest.arguments[0].default must"),
+            ("command(arguments=[{'name': 'a', 'kind': 'text'}])", "manifest.arguments[0] lacks the key 'help'"),
+        ]:
+            try:
+                self.load(source)
+            except (TypeError, ValueError) as error:
+                self.assertRegex(in_words(error), rf"{re.escape(message)}.* \(plugin.py line 1\)$")
+            else:
+                self.fail(source)
+        self.load("def f(a: Unknown, b=1, c=2): ...\ncommand(help={'optional': {'a': 1}, 'group': None})(f)")
 
     def test_a_summary_is_text_whatever_it_was(self) -> None:
         class Finer(Done):
