@@ -47,7 +47,7 @@ func Command(manifest Manifest, run func(*Node, Args) (Outcome, error), check ..
 		current := NewNode(host, facts, given)
 		outcome, err := run(current, args)
 		if err == nil && outcome.Status == "" {
-			err = errors.New("the command returned neither Done(…) nor Skipped(…)")
+			err = errors.New("the command returned neither Done(…) nor Skipped(…)" + definitionPlace(run))
 		}
 		if err == nil {
 			err = current.checkCalls()
@@ -77,7 +77,7 @@ func Strategy(manifest StrategyManifest, propose func(View, Args) ([]Group, erro
 
 func export(manifest any, name string, arguments []Argument) {
 	if exported.manifest != nil {
-		panic("a plugin can define only one command or strategy")
+		panic("a plugin can define only one command or strategy" + callerPlace())
 	}
 	checkName("plugin", name)
 	for _, one := range arguments {
@@ -102,6 +102,9 @@ func answer(act func() (any, error)) (text string, failure *Failure) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			text, failure = "", failed(cause)
+			if failure.Code == "exception" {
+				failure.Message += callerPlace()
+			}
 		}
 	}()
 	value, err := act()

@@ -265,13 +265,13 @@ func checkName(what, name string) {
 		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_')
 	}
 	if name == "" || strings.ContainsFunc(name, odd) || strings.ContainsRune("-_", rune(name[0])) || strings.HasSuffix(name, "-") {
-		panic(fmt.Sprintf("invalid %s name %q: use letters, digits, - and _; begin with a letter or digit, and do not end with -", what, name))
+		panic(fmt.Sprintf("invalid %s name %q: use letters, digits, - and _; begin with a letter or digit, and do not end with -", what, name) + callerPlace())
 	}
 }
 
 func checkWord(what, word string, known ...string) {
 	if !slices.Contains(known, word) {
-		panic(fmt.Sprintf("%s must be one of %s, got %q", what, strings.Join(known, ", "), word))
+		panic(fmt.Sprintf("%s must be one of %s, got %q", what, strings.Join(known, ", "), word) + callerPlace())
 	}
 }
 
