@@ -2,22 +2,27 @@
 import { Args, Failure, Finished, Node, Output, fromContract, lastLine, theExported, toContract } from './index.js';
 import { told } from './sent.js';
 
-/** The interface `command-plugin`, over the interfaces that the component's world imports. */
-export function commandPlugin(interfaces) {
+/**
+ * The interface `command-plugin`, over the interfaces that the component's world imports. `places` has
+ * the file and line of the functions `run` and `plan`.
+ */
+export function commandPlugin(interfaces, places = {}) {
   const host = hostOf(interfaces);
   return {
     describe,
     plan: (context) =>
-      answer(() => {
+      answer(places.plan, () => {
         const given = { nodes: [], targets: [], newHosts: [], ...fromContract(JSON.parse(context)) };
-        return toContract({ stages: theExported().plan(new Args(given.arguments), given) });
+        return toContract(planDocument(theExported().plan(new Args(given.arguments), given)));
       }),
     run: (facts, context) =>
-      answer(() => {
+      answer(places.run, () => {
         const { arguments: given, ...run } = fromContract(JSON.parse(context));
         const node = new Node(host, fromContract(JSON.parse(facts)), run);
         const outcome = theExported().run(node, new Args(given));
-        if (!outcome?.status) throw new TypeError(`the command returned ${outcome}, not done(…) or skipped(…)`);
+        if (!['done', 'skipped'].includes(outcome?.status)) {
+          throw new TypeError(`the command returned ${shown(outcome)}, not done(…) or skipped(…)`);
+        }
         Node.checkCalls(node);
         return { ...outcome, summary: told(outcome.summary), ...(node.notes.length > 0 && { notes: node.notes }) };
       }),
@@ -25,11 +30,11 @@ export function commandPlugin(interfaces) {
 }
 
 /** The interface `strategy-plugin`. */
-export function strategyPlugin() {
+export function strategyPlugin(_, places = {}) {
   return {
     describe,
     propose: (view) =>
-      answer(() => {
+      answer(places.propose, () => {
         const { arguments: given, ...targets } = fromContract(JSON.parse(view));
         const groups = Array.from(theExported().propose(targets, new Args(given)));
         // Whatever can be gone through is a list: a Set as well.
@@ -38,27 +43,43 @@ export function strategyPlugin() {
   };
 }
 
+/** Returns the contract's `PlanDocument` for the result of a plan: nothing, its stages, or that document. */
+function planDocument(planned) {
+  const isDocument = planned?.constructor === Object && ('stages' in planned || !Object.keys(planned).length);
+  const document = isDocument ? planned : { stages: planned };
+  const stages = document.stages ?? [];
+  const isStage = (stage) => Object(stage) === stage && !Array.isArray(stage);
+  if (Array.isArray(stages) && stages.every(isStage)) return document;
+  throw new TypeError(`plan returned ${shown(planned)}, not a list of stages such as [{ name: 'main' }]`);
+}
+
+const shown = (value) => (value instanceof Promise ? 'a promise' : JSON.stringify(value));
+
 const describe = () => json(toContract(theExported().manifest));
 
 /** As JSON that every reader takes: half a character would be written as it is. */
 const json = (value) => JSON.stringify(value, (_, one) => (typeof one === 'string' ? told(one) : one));
 
-/** What a function gives as JSON, or how it failed as the contract's error. */
-function answer(act) {
+/**
+ * Returns the function's result as JSON, or throws its failure as the contract's error. An exception
+ * without a line of the author's is reported at `definition`.
+ */
+function answer(definition, act) {
   try {
     return json(act());
   } catch (error) {
     const isKnown = error instanceof Failure;
-    const message = isKnown ? error.message : `${told(error)} (${place(error)})`;
+    const message = isKnown ? error.message : `${told(error)} (${place(error) ?? definition ?? 'plugin.js'})`;
     const extra = isKnown && Object.keys(error.extra ?? {}).length ? json(toContract(error.extra)) : '';
     throw { payload: { code: isKnown ? told(error.code) : 'exception', message: told(message), extra } };
   }
 }
 
-/** The last line outside of this library. */
+/** Returns the innermost line of the author's. The frames from `answer` outwards are the component's. */
 function place(error) {
-  const lines = told(error?.stack).split('\n');
-  return (lines.find((line) => !line.includes('quorate/')) ?? lines[0]).replace(/^.*[/@]/, '');
+  const [inner] = told(error?.stack).split(/^(?: +at answer |answer@).*quorate\/component\.js/m);
+  const frames = inner.match(/[^\s@(]+:\d+:\d+(?=\)?$)/gm) ?? [];
+  return frames.find((frame) => !/(^|\/)quorate\/[^/]+$/.test(frame))?.replace(/^.*\//, '');
 }
 
 /** The host's functions with JavaScript's types. */

@@ -156,7 +156,7 @@ export class Failure extends Error {
 export function command(
   manifest: Manifest,
   run: (node: Node, args: Args) => Outcome,
-  plan?: (args: Args, context: PlanContext) => Stage[] | void,
+  plan?: (args: Args, context: PlanContext) => Stage[] | { stages?: Stage[] } | void,
 ): void;
 
 /** Makes a function the strategy of this component. */

@@ -29,10 +29,16 @@ let exported;
 export function command(manifest, run, plan = () => {}) {
   checkWord('impact', manifest.impact, ['none', 'load', 'down']);
   if (manifest.clusterChange !== undefined) checkWord('clusterChange', manifest.clusterChange, ['create', 'delete']);
+  checkFunction('run', run, 'node, args');
+  checkFunction('plan', plan, 'args, context');
+  if (typeof manifest.plan === 'function' && manifest.plan !== plan) {
+    throw new TypeError('plan is not a key of the manifest: use command(manifest, run, plan)');
+  }
   exportOne({ manifest, run, plan });
 }
 
 export function strategy(manifest, propose) {
+  checkFunction('propose', propose, 'view, args');
   exportOne({ manifest, propose });
 }
 
@@ -47,6 +53,11 @@ function exportOne(one) {
     throw new TypeError('async functions are not supported: remove async and await, because all calls block');
   }
   exported = one;
+}
+
+function checkFunction(role, given, parameters) {
+  if (typeof given === 'function') return;
+  throw new TypeError(`${role} must be a function of (${parameters}), got ${JSON.stringify(given)}`);
 }
 
 /** As the host does it. */

@@ -232,3 +232,30 @@ test('a plan gives stages or nothing, and any condition is waited for', () => {
   assert.deepEqual(planned(), {});
   assert.equal(new Scripted(['wait mode', FACTS]).node().wait({ condition: 'mode', is: 'NORMAL' }).key, FACTS.key);
 });
+
+test('a plan may return the document, and a wrong result names its function', () => {
+  const plugin = commandPlugin({ log: {} }, { plan: 'plugin.js:2', run: 'plugin.js:3' });
+  const planned = () => plugin.plan('{"arguments":{}}');
+  act = () => ({ stages: [{ name: 'a', needsStableRing: true }] });
+  assert.equal(planned(), '{"stages":[{"name":"a","needs-stable-ring":true}]}');
+  for (const result of ['a', ['a'], { name: 'a' }, { stages: 1 }, Promise.resolve([])]) {
+    act = () => result;
+    assert.throws(planned, ({ payload }) => /plan returned .* stages .* \(plugin.js:2\)$/.test(payload.message));
+  }
+  for (const run of [() => ({ status: 'ok' }), () => { throw 'a'; }]) {
+    act = run;
+    assert.throws(() => plugin.run('{}', '{}'), ({ payload }) => payload.message.endsWith(' (plugin.js:3)'));
+  }
+});
+
+test('an exception names the innermost line of the plugin', () => {
+  const stack = 'sleep@quorate/index.js:1:2\nrun@plugin.js:9:3\nanswer@quorate/component.js:5:6\n@initializer.js:7:8';
+  assert.equal(ran(() => { throw Object.assign(new Error('a'), { stack }); }).message, 'Error: a (plugin.js:9:3)');
+});
+
+test('run and plan must be functions in their places', () => {
+  const manifest = { name: 'a', impact: 'none' };
+  assert.throws(() => library.command(manifest), /run must be a function of \(node, args\)/);
+  assert.throws(() => library.command(manifest, acts, [{}]), /plan must be a function of \(args, context\)/);
+  assert.throws(() => library.command({ ...manifest, plan: acts }, acts), /use command\(manifest, run, plan\)/);
+});
