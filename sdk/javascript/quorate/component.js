@@ -121,7 +121,8 @@ function hostOf({
       asked(() => granted(jmx, 'jmx').read(attributes, options)).map(attributeValue),
     beanNames: (pattern, options) => asked(() => granted(jmx, 'jmx').names(pattern, options)),
     invokeJmx: (operation, options) => asked(() => granted(jmxChange, 'jmx-change').invoke(operation, options)),
-    setAttribute: (bean, attribute, value) => asked(() => granted(jmxWrite, 'jmx-write').set(bean, attribute, value)),
+    setAttribute: (bean, attribute, value) =>
+      asked(() => callWithUnsignedBigInts(granted(jmxWrite, 'jmx-write').set, bean, attribute, value)),
     createMachine: () => asked(() => granted(machines, 'machines').create()),
     findMachine: (key) => asked(() => granted(machines, 'machines').find(key)),
     stopMachine: (key) => asked(() => granted(machines, 'machines').stop(key)),
@@ -153,6 +154,22 @@ function hostOf({
     printTable: (columns, rows) => asked(() => granted(results, 'results').printTable(columns, rows)),
     addFinding: (text) => asked(() => granted(results, 'results').addFinding(text)),
   };
+}
+
+/**
+ * Calls a binding that may pass a negative number. componentize-js 0.23 traps on a 64-bit argument that
+ * is a negative `bigint` (ComponentizeJS issue 343). A binding converts each one with the `BigInt` of its
+ * own realm, which during this call returns the same bits unsigned.
+ */
+function callWithUnsignedBigInts(binding, ...args) {
+  const realm = binding.constructor('return globalThis')();
+  const original = realm.BigInt;
+  realm.BigInt = new Proxy(original, { apply: (_, __, [value]) => original.asUintN(64, original(value)) });
+  try {
+    return binding(...args);
+  } finally {
+    realm.BigInt = original;
+  }
 }
 
 const attributeValue = ({ tag, val }) => (tag === 'ok' ? val : new Failure(val.code, val.message));
