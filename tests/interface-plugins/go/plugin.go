@@ -28,6 +28,10 @@ var manifest = quorate.Manifest{
 		{Name: "mode", Kind: "text", Help: "Any", Choices: []string{"a", "b"}, ValueName: "MODE", Heading: "More"},
 	},
 	ClusterChange: "delete",
+
+	WritableAttributes: []quorate.WritableAttribute{{Bean: "d:*", Attribute: "Value"}},
+	SavedSettings:      []string{"concurrent_reads", "concurrent_writes"},
+
 	Plan: func(_ quorate.Args, context quorate.PlanContext) ([]quorate.Stage, error) {
 		if context.Cluster == "cloud" {
 			machines := []quorate.NewMachine{{DataCenter: "dc2", Rack: "a"}}
@@ -71,6 +75,10 @@ func run(node *quorate.Node, args quorate.Args) (quorate.Outcome, error) {
 		return quorate.Done(fmt.Sprint(must(quorate.InvokeJMX[int64](node, count, quorate.JMXOptions{}))))
 	case "jmx":
 		return readBeans(node)
+	case "jmx-write":
+		return setAttributes(node)
+	case "settings-save":
+		return saveSettings(node)
 	case "machines":
 		return swapMachine(node)
 	case "backups":
@@ -129,6 +137,23 @@ func readBeans(node *quorate.Node) (quorate.Outcome, error) {
 	failed, found := values[0].Err.(*quorate.Failure), *must(quorate.DecodeAttribute[map[string]int64](values[1]))
 	key := quorate.BeanProperty(beans[0], "k")
 	return quorate.Done(fmt.Sprintf("%s %s %s %d", key, failed.Code, failed.Message, found["eu-west"]))
+}
+
+func setAttributes(node *quorate.Node) (quorate.Outcome, error) {
+	var changes []string
+	for _, value := range []any{"zä", true, int64(-1 << 63), -0.5} {
+		change := must(quorate.SetAttribute(node, "d:k=a", "Value", value))
+		changes = append(changes, fmt.Sprintf("%v>%v", change.Before, change.After))
+	}
+	return quorate.Done(strings.Join(changes, " "))
+}
+
+func saveSettings(node *quorate.Node) (quorate.Outcome, error) {
+	settings := []quorate.RunningSetting{{Key: "concurrent_reads", Value: "64"}, {Key: "concurrent_writes", Value: "8"}}
+	if must(quorate.SaveSettings(node, settings...)) {
+		return quorate.Done("saved")
+	}
+	return quorate.Skipped("unchanged")
 }
 
 func swapMachine(node *quorate.Node) (quorate.Outcome, error) {

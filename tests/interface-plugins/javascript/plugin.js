@@ -11,6 +11,8 @@ const manifest = {
   permissions: ['report-repairs', 'report-backups', 'remote-secrets'],
   beans: ['d:*'],
   jmxOperations: ['count-repairs'],
+  writableAttributes: [{ bean: 'd:*', attribute: 'Value' }],
+  savedSettings: ['concurrent_reads', 'concurrent_writes'],
   settings: ['concurrent_reads', 'concurrent_writes'],
   help: { group: 'data', suggestFor: ['any'] },
   clusterChange: 'delete',
@@ -27,6 +29,8 @@ function run(node, args) {
   if (node.context.stage === 'cql') return lockRole(node, args);
   if (node.context.stage === 'jmx') return readBeans(node);
   if (node.context.stage === 'jmx-change') return done(`${node.jmx.invoke({ operation: 'count-repairs' })}`);
+  if (node.context.stage === 'jmx-write') return setAttributes(node);
+  if (node.context.stage === 'settings-save') return saveSettings(node);
   if (node.context.stage === 'machines') return swapMachine(node);
   if (node.context.stage === 'repairs') return addRemaining(node);
   if (node.context.stage === 'backups') return reportBackups(node);
@@ -65,6 +69,15 @@ function readBeans({ jmx }) {
   const beans = jmx.names('d:*');
   const [{ error }, { value }] = jmx.read(beans.map((bean) => [bean, 'Value']), { node: 'n2', timeoutMs: 5 });
   return done(`${beanProperty(beans[0], 'k')} ${error.code} ${error.message} ${value['eu-west']}`);
+}
+
+function setAttributes({ jmx }) {
+  const changes = ['zä', true, -(2n ** 63n), -0.5].map((value) => jmx.set('d:k=a', 'Value', value));
+  return done(changes.map(({ before, after }) => `${before}>${after}`).join(' '));
+}
+
+function saveSettings({ settings }) {
+  return settings.save({ concurrent_reads: '64', concurrent_writes: '8' }) ? done('saved') : skipped('unchanged');
 }
 
 function swapMachine({ machines }) {

@@ -44,6 +44,8 @@ def plan(_args: Args, context: PlanContext) -> list[Stage]:
     permissions=["report-repairs", "report-backups", "remote-secrets"],
     beans=["d:*"],
     jmx_operations=["count-repairs"],
+    writable_attributes=[("d:*", "Value")],
+    saved_settings=["concurrent_reads", "concurrent_writes"],
     settings=["concurrent_reads", "concurrent_writes"],
     help={"group": "data", "suggest-for": ["any"]},
     arguments=[
@@ -63,6 +65,11 @@ def run(node: Node, args: Args) -> Outcome:
         return read_beans(node)
     if node.context["stage"] == "jmx-change":
         return Done(str(node.jmx.invoke("count-repairs")))
+    if node.context["stage"] == "jmx-write":
+        return set_attributes(node)
+    if node.context["stage"] == "settings-save":
+        has_changed = node.settings.save({"concurrent_reads": "64", "concurrent_writes": "8"})
+        return Done("saved") if has_changed else Skipped("unchanged")
     if node.context["stage"] == "machines":
         return swap_machine(node)
     if node.context["stage"] == "repairs":
@@ -109,6 +116,12 @@ def read_beans(node: Node) -> Outcome:
     failed, found = node.jmx.read([(bean, "Value") for bean in beans], node="n2", timeout_ms=5)
     assert failed.error
     return Done(f"{bean_property(beans[0], 'k')} {failed.error.code} {failed.error} {found.check()['eu-west']}")
+
+
+def set_attributes(node: Node) -> Outcome:
+    values: list[str | bool | int | float] = ["zä", True, -(2**63), -0.5]
+    changes = [node.jmx.set("d:k=a", "Value", value) for value in values]
+    return Done(" ".join(f"{change.before}>{change.after}" for change in changes).lower())
 
 
 def swap_machine(node: Node) -> Outcome:
