@@ -74,7 +74,8 @@ export function manifestMistakes(manifest, type, definitions, sources) {
  * @type {(functions: Record<string, unknown>, sources: Sources) => string[]}
  */
 export function parameterMistakes(functions, sources) {
-  return Object.entries({ run: 'node, args', plan: 'args, context', propose: 'view, args' }).flatMap(([role, given]) => {
+  const parameters = { run: 'node, args', plan: 'args, context', propose: 'view, args' };
+  return Object.entries(parameters).flatMap(([role, given]) => {
     const found = functions[role];
     if (typeof found !== 'function' || found.length <= 2) return [];
     const place = placeOf(sources, String(found));
