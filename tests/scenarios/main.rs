@@ -12,6 +12,7 @@ mod bundled_manifests;
 mod bundled_scripts;
 mod cancelled_backup;
 mod cassandra_6;
+mod change_compaction;
 mod cluster_lifecycle;
 mod clusters;
 mod command_coverage;

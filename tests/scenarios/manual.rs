@@ -371,11 +371,6 @@ async fn flatten() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snapshots_and_compaction() {
     let mut reader = small_prod(1).await;
-    let jmxterm = r#"read -r open; [ -e options ] || echo '{"class":"a.Tiered"}' >options
-        read -r line
-        case $line in get*) cat options ;; set*) echo "${line##* }" >options ;; esac"#;
-    reader.env.install_program("java", jmxterm);
-    reader.replace("/opt/jmxterm.jar", "/dev/null");
     reader.follow("docs/how-to/snapshots-and-compaction.md").await;
     for (command, calls) in
         [("snapshot", 1), ("cleanup", 1), ("upgradesstables", 1), ("compact", 2)]
@@ -465,6 +460,26 @@ async fn write_a_plugin() {
     reader.follow("docs/how-to/write-a-plugin.md").await;
     reader.assert_printed("pending compactions");
     assert!(reader.path("backlog.wasm").exists() && reader.path("hello/plugin.py").exists());
+    reader.env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn change_a_running_node() {
+    let mut reader = Reader::with_prod(Reader::small_spec(V5_0_4, 1, 2)).await;
+    let plugin = crate::component_cql::guests::guest("hostile-plugins", "throttle");
+    fs::write(reader.path("plugin.wasm"), plugin).unwrap();
+    reader.follow("docs/how-to/change-a-running-node.md").await;
+    let is_saved = |line: &str| {
+        (0..2).all(|node| {
+            fs::read_to_string(reader.env.sim.disk(node).yaml()).unwrap().contains(line)
+        })
+    };
+    assert!(is_saved("compaction_throughput: 16MiB/s"));
+    reader.prepare("quorate throttle -c prod --mib 64").await;
+    assert!(is_saved("compaction_throughput: 64MiB/s"));
+    let tested = reader.prepare("quorate plugin test plugin.wasm -- --mib 16").await;
+    tested.assert_stdout("compaction_throughput=16MiB/s: write /etc/cassandra/cassandra.yaml");
+    assert_eq!(reader.env.launch_counts(), [0; 3]);
     reader.env.shutdown_unharmed().await;
 }
 

@@ -1,4 +1,4 @@
-//! The documents and constants of `jmx`.
+//! The documents and constants of `jmx` and `jmx-write`.
 use crate::is_default;
 use alloc::string::String;
 use serde::{Deserialize, Serialize};
@@ -41,5 +41,23 @@ impl JmxOptions {
     #[must_use]
     pub fn with_timeout_ms(self, timeout_ms: u64) -> Self {
         Self { timeout_ms: Some(timeout_ms), ..self }
+    }
+}
+
+/// An attribute that a command may set through `jmx-write`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct WritableAttribute {
+    /// The name or pattern of beans in one of Cassandra's own domains.
+    pub bean: String,
+    /// The attribute's name, without wildcards.
+    pub attribute: String,
+}
+
+impl WritableAttribute {
+    /// Pairs a pattern of beans with an attribute's name.
+    pub fn new(bean: &str, attribute: &str) -> Self {
+        Self { bean: bean.into(), attribute: attribute.into() }
     }
 }

@@ -52,7 +52,7 @@ pub use files::{FileFacts, Upload, WriteOptions};
 pub use form::{FieldContent, FormField, Offer, Purpose};
 pub use frozen::{ActionOptions, ErrorExtra, StrategyManifest, StrategyNode, StrategyView};
 pub use help::{CommandHelp, HelpGroup, UsageHint};
-pub use jmx::{DEFAULT_BEANS, JMX_UNAVAILABLE, JmxOptions};
+pub use jmx::{DEFAULT_BEANS, JMX_UNAVAILABLE, JmxOptions, WritableAttribute};
 pub use jmx_operation::JmxOperation;
 pub use machines::{Machine, NewMachine};
 pub use manifest::{Argument, ArgumentKind, ClusterChange, Impact, Manifest};

@@ -1,5 +1,5 @@
 //! The manifest, in which a command describes itself.
-use crate::{ArgumentRole, CommandHelp, CommandRole, Permission, is_default};
+use crate::{ArgumentRole, CommandHelp, CommandRole, Permission, WritableAttribute, is_default};
 use alloc::{string::String, vec::Vec};
 use serde::{Deserialize, Serialize};
 
@@ -75,6 +75,9 @@ pub struct Manifest {
     /// The names of the operations that it invokes through `jmx-change`. Others are denied.
     #[serde(default, skip_serializing_if = "is_default")]
     pub jmx_operations: Vec<String>,
+    /// The attributes that it sets through `jmx-write`. Others are denied.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub writable_attributes: Vec<WritableAttribute>,
     /// The oldest host version that the component runs on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minimum_host: Option<String>,
@@ -101,6 +104,10 @@ pub struct Manifest {
     /// and its older and newer names.
     #[serde(default, skip_serializing_if = "is_default")]
     pub settings: Vec<String>,
+    /// The keys of cassandra.yaml whose running values `settings-save` may save. A key also covers
+    /// its older and newer names.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub saved_settings: Vec<String>,
     /// The group, examples and hints of the command in the host's help.
     #[serde(default, skip_serializing_if = "is_default")]
     pub help: CommandHelp,

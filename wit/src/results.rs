@@ -3,7 +3,10 @@ use alloc::{string::String, vec::Vec};
 use core::fmt;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-const MAX_VALUE_BYTES: usize = 8 << 10;
+/// The size that a value may have with any number of targets. Released plugins rely on it.
+const MIN_VALUE_LIMIT: usize = 8 << 10;
+/// The budget is never divided by less, so that one value of a small ring cannot take all of it.
+const MIN_VALUE_SHARES: usize = 16;
 const MAX_REPORT_BYTES_OF_RUN: usize = 4 << 20;
 /// The runs of a stage get equal shares, so that no run's limit depends on what the others print.
 const MAX_REPORT_BYTES_OF_STAGE: usize = 32 << 20;
@@ -165,17 +168,47 @@ fn check_size(subject: &'static str, bytes: usize, max_bytes: usize) -> Result<(
 }
 
 /// A [`RunResult`] that is being collected, within the limits. A refused call changes nothing.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct ResultBuffer {
     result: RunResult,
     report_bytes: usize,
     runs_in_stage: usize,
+    value_budget: usize,
+}
+
+impl Default for ResultBuffer {
+    fn default() -> Self {
+        Self::new(1)
+    }
 }
 
 impl ResultBuffer {
+    /// The bytes that the values of one stage share, unless the operator allows more.
+    pub const VALUE_BUDGET: usize = 64 << 20;
+
     /// Creates the buffer of a run whose stage has this number of targets.
     pub fn new(target_count: u32) -> Self {
-        Self { runs_in_stage: target_count as usize, ..Self::default() }
+        Self {
+            result: RunResult::default(),
+            report_bytes: 0,
+            runs_in_stage: target_count as usize,
+            value_budget: Self::VALUE_BUDGET,
+        }
+    }
+
+    /// Replaces [`Self::VALUE_BUDGET`].
+    #[must_use]
+    pub fn with_value_budget(self, bytes: usize) -> Self {
+        Self { value_budget: bytes, ..self }
+    }
+
+    /// Returns the smallest budget within which each run may set a value of this size.
+    pub fn budget_for_value(&self, bytes: usize) -> u64 {
+        bytes as u64 * self.value_shares() as u64
+    }
+
+    fn value_shares(&self) -> usize {
+        self.runs_in_stage.max(MIN_VALUE_SHARES)
     }
 
     /// Sets or replaces the run's value.
@@ -183,7 +216,8 @@ impl ResultBuffer {
     /// # Errors
     /// The text is too long, or is not JSON.
     pub fn set_value(&mut self, json: String) -> Result<(), ResultError> {
-        check_size("the run's value", json.len(), MAX_VALUE_BYTES)?;
+        let share = self.value_budget / self.value_shares();
+        check_size("the run's value", json.len(), share.max(MIN_VALUE_LIMIT))?;
         serde_json::from_str::<serde_json::Value>(&json).map_err(|_| ResultError::NotJson)?;
         self.result.value = Some(json);
         Ok(())
@@ -228,11 +262,30 @@ mod tests {
     }
 
     #[test]
+    fn targets_share_the_budget_for_values() {
+        let usual = ResultBuffer::VALUE_BUDGET;
+        for (targets, budget, limit) in [
+            (3, usual, 4 << 20),
+            (100, usual, 671_088),
+            (3_000, usual, 22_369),
+            (3_000, 150_000_000, 50_000),
+            (3_000, 0, 8_192),
+        ] {
+            let mut buffer = ResultBuffer::new(targets).with_value_budget(budget);
+            let text = |size: usize| format!("\"{}\"", "x".repeat(size - 2));
+            assert_eq!(buffer.set_value(text(limit + 1)).unwrap_err().code(), "too-large");
+            buffer.set_value(text(limit)).unwrap();
+            let needed = buffer.budget_for_value(limit + 1) as usize;
+            buffer.with_value_budget(needed).set_value(text(limit + 1)).unwrap();
+        }
+    }
+
+    #[test]
     fn refused_calls_change_nothing() {
         let mut buffer = ResultBuffer::new(1);
         buffer.set_value("1".into()).unwrap();
         assert_eq!(buffer.set_value("{".into()), Err(ResultError::NotJson));
-        let long = format!("{:?}", "x".repeat(MAX_VALUE_BYTES - 1));
+        let long = format!("{:?}", "x".repeat(4 << 20));
         assert_eq!(buffer.set_value(long).unwrap_err().code(), "too-large");
         for (item, code) in [
             (ReportItem::Table { columns: vec![], rows: vec![vec![]] }, "invalid"),

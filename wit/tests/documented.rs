@@ -52,6 +52,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
             "CqlRows" => again::<contract::CqlRows>(text),
             "JmxOperation" => again::<contract::JmxOperation>(text),
             "JmxOptions" => again::<contract::JmxOptions>(text),
+            "Setting an attribute" => again::<contract::WritableAttribute>(text),
             "Machine" => again::<contract::Machine>(text),
             "ErrorExtra" => again::<contract::latest::ErrorExtra>(text),
             "Outcome" => again::<contract::Outcome>(text),
@@ -66,7 +67,7 @@ fn every_document_is_read_as_its_type_and_nothing_of_it_is_lost() {
         assert!(holds(&written, &given), "{name}: {given} is written as {written}");
         seen += 1;
     }
-    assert_eq!(seen, 35);
+    assert_eq!(seen, 36);
 }
 
 /// Whether all that is given is in what is written, which may hold defaults besides. An empty text

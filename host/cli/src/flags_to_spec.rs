@@ -342,6 +342,8 @@ mod tests {
             writable_directories: Vec::new(),
             beans: Vec::new(),
             jmx_operations: Vec::new(),
+            writable_attributes: Vec::new(),
+            saved_settings: Vec::new(),
         }
     }
 

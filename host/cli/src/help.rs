@@ -325,6 +325,8 @@ fn shared_flags() -> Vec<(String, Vec<Arg>)> {
         writable_directories: Vec::new(),
         beans: Vec::new(),
         jmx_operations: Vec::new(),
+        writable_attributes: Vec::new(),
+        saved_settings: Vec::new(),
     });
     for id in ProviderArgs::IDS {
         command = command.mut_arg(id, |arg| arg.hide(false));

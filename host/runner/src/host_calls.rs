@@ -294,9 +294,13 @@ impl NodeCalls {
         self.actions.terminator.kill(self.actions.admission.settings.observes).await
     }
 
-    /// Reports as lost a JMX operation that an earlier process may have sent.
-    pub(crate) async fn lose_operation(&self, call: JmxCall) -> Result<JmxAnswer, CallError> {
-        jmx_calls::close_interrupted(&self.peers, call).await
+    /// Answers a change over JMX that an earlier process may have sent, without sending it.
+    pub(crate) async fn close_interrupted_jmx(
+        &self,
+        call: JmxCall,
+        intent: &quorate_journal::CallAnswer,
+    ) -> Result<JmxAnswer, CallError> {
+        jmx_calls::close_interrupted(&self.peers, call, intent).await
     }
 
     /// Sleeps until `end`, in milliseconds since 1970, but for `max_ms` at most.

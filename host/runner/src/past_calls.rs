@@ -83,9 +83,9 @@ impl PastCalls {
         Ok(())
     }
 
-    /// Takes the next journalled call if it is this intent of a change. Returns `true` if so.
-    pub(crate) fn skip_intent(&self, intent: &CallRequest) -> bool {
-        self.left().pop_front_if(|past| past.request == *intent).is_some()
+    /// Takes the next journalled call if it is this intent of a change. Returns its answer.
+    pub(crate) fn skip_intent(&self, intent: &CallRequest) -> Option<CallAnswer> {
+        self.left().pop_front_if(|past| past.request == *intent)?.answer
     }
 
     pub(crate) fn next_request(&self) -> Option<CallRequest> {

@@ -20,6 +20,7 @@ use quorate_ports::{
     ProgressCount, Secret,
 };
 use std::sync::Arc;
+use tokio::sync::watch;
 
 /// Answers a run's host calls: first from the journal, then live. A new run has no journalled
 /// calls.
@@ -30,8 +31,9 @@ pub(crate) struct Replay {
     lacks_refusals: bool,
     values: Arc<JobValues>,
     result: Mutex<Option<RunResult>>,
-    /// The JMX operations that were lost, and have not succeeded since.
+    /// The changes over JMX that were lost, and have not succeeded since.
     lost_operations: Mutex<Vec<JmxCall>>,
+    is_sleeping: watch::Sender<bool>,
 }
 
 impl Replay {
@@ -44,6 +46,7 @@ impl Replay {
             values,
             result: Mutex::default(),
             lost_operations: Mutex::default(),
+            is_sleeping: watch::Sender::new(false),
         }
     }
 
@@ -74,6 +77,11 @@ impl Replay {
     /// Returns the node's stored outputs.
     pub(crate) fn outputs(&self) -> Arc<RunOutputs> {
         self.calls.access.outputs.clone()
+    }
+
+    /// Returns a signal that is `true` while the run sleeps, and so has nothing to finish.
+    pub(crate) fn sleep_signal(&self) -> watch::Receiver<bool> {
+        self.is_sleeping.subscribe()
     }
 
     /// Returns the run's login slot.
@@ -116,14 +124,14 @@ impl Replay {
     }
 
     /// Passes over the intents of a change: one for each process that tried to send it. Returns
-    /// `true` if there was one.
-    fn skip_intents(&self, intent: &CallRequest) -> bool {
-        let mut was_intended = false;
-        while self.past.skip_intent(intent) {
+    /// the record of the last, if there was one.
+    fn skip_intents(&self, intent: &CallRequest) -> Option<CallAnswer> {
+        let mut last = None;
+        while let Some(answer) = self.past.skip_intent(intent) {
             self.calls.log.next_call();
-            was_intended = true;
+            last = Some(answer);
         }
-        was_intended
+        last
     }
 
     fn lost_operations(&self) -> MutexGuard<'_, Vec<JmxCall>> {
@@ -187,11 +195,14 @@ impl HostCalls for Replay {
 
     fn jmx(&self, call: JmxCall) -> BoxFuture<'_, Result<JmxAnswer, CallError>> {
         Box::pin(async move {
-            let was_intended = self.skip_intents(&CallRequest::JmxIntent(call.clone()));
-            let answer = match recalled!(self, CallRequest::Jmx(call.clone()), CallAnswer::Jmx) {
-                Some(answer) => answer,
-                None if was_intended => self.calls.lose_operation(call.clone()).await,
-                None => self.calls.jmx(call.clone()).await,
+            let intent = self.skip_intents(&CallRequest::JmxIntent(call.clone()));
+            let recalled = recalled!(self, CallRequest::Jmx(call.clone()), CallAnswer::Jmx);
+            let answer = match (recalled, intent) {
+                (Some(answer), _) => answer,
+                (None, Some(intent)) => {
+                    self.calls.close_interrupted_jmx(call.clone(), &intent).await
+                }
+                (None, None) => self.calls.jmx(call.clone()).await,
             };
             match &answer {
                 Ok(_) => self.lost_operations().retain(|lost| *lost != call),
@@ -258,12 +269,15 @@ impl HostCalls for Replay {
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            match recalled!(self, CallRequest::Sleep(duration_ms), CallAnswer::Sleep) {
+            let recalled = recalled!(self, CallRequest::Sleep(duration_ms), CallAnswer::Sleep);
+            self.is_sleeping.send_replace(true);
+            match recalled {
                 // A later call is journalled, so the sleep is over.
                 Some(_) if self.is_replaying() => {}
                 Some(end) => self.calls.sleep_remaining(end, duration_ms).await,
                 None => self.calls.sleep(duration_ms).await,
             }
+            self.is_sleeping.send_replace(false);
         })
     }
 

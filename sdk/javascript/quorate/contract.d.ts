@@ -877,7 +877,10 @@ export type Manifest = {
    * roles of the arguments, and infers all roles from names.
    */
   roles?: CommandRole[];
-  /** The keys of cassandra.yaml that `settings-save` may save. */
+  /**
+   * The keys of cassandra.yaml whose running values `settings-save` may save. A key also
+   * covers its older and newer names.
+   */
   savedSettings?: string[];
   /**
    * The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
@@ -1588,11 +1591,11 @@ export type WaitResult = {
   node: NodeFacts;
 };
 
-/** An attribute that a command may set. */
+/** An attribute that a command may set through `jmx-write`. */
 export type WritableAttribute = {
-  /** The name of an MBean, or a pattern. */
+  /** The name or pattern of beans in one of Cassandra's own domains. */
   bean: string;
-  /** The attribute's name. */
+  /** The attribute's name, without wildcards. */
   attribute: string;
 };
 

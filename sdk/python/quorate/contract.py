@@ -900,11 +900,11 @@ Permission = Literal[
     "end-maintenance",
 ]
 
-# An attribute that a command may set.
+# An attribute that a command may set through `jmx-write`.
 WritableAttribute = TypedDict("WritableAttribute", {
-    # The name of an MBean, or a pattern.
+    # The name or pattern of beans in one of Cassandra's own domains.
     "bean": str,
-    # The attribute's name.
+    # The attribute's name, without wildcards.
     "attribute": str,
 })
 
@@ -973,7 +973,8 @@ Manifest = TypedDict("Manifest", {
     # The roles of the command; the list may be empty. If it is absent, the host ignores the
     # roles of the arguments, and infers all roles from names.
     "roles": NotRequired[list[CommandRole] | None],
-    # The keys of cassandra.yaml that `settings-save` may save.
+    # The keys of cassandra.yaml whose running values `settings-save` may save. A key also
+    # covers its older and newer names.
     "saved-settings": NotRequired[list[str]],
     # The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
     # children, and its older and newer names.

@@ -100,6 +100,18 @@ pub trait SettingsChange {
     fn edit_settings(&self, edits: &[(&str, Option<&str>)]) -> Result<bool, Failure>;
 }
 
+/// The permission `settings-save`: to save the running values of the keys that the manifest lists in
+/// `saved_settings`, without a restart.
+pub trait SettingsSave {
+    /// Writes each key and value to cassandra.yaml, if Cassandra runs with all of these values.
+    /// Returns `true` if the file has changed.
+    ///
+    /// # Errors
+    /// `denied` for a key that is not listed, `not-applied` if Cassandra runs with another value,
+    /// and `refused` if it does not show the value or would not start with it.
+    fn save_settings(&self, settings: &[(&str, &str)]) -> Result<bool, Failure>;
+}
+
 impl<H: Host + ServiceControl> Node<H> {
     /// Refuses a node that is down while it joins, or is being removed or replaced. A stop and a
     /// start check this too; call it first if the command changes something before them.

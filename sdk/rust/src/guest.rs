@@ -48,10 +48,12 @@ pub mod bindings {
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/jmx@0.1.0;
                 import quorate:plugin/jmx-change@0.1.0;
+                import quorate:plugin/jmx-write@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;
                 import quorate:plugin/settings-change@0.1.0;
+                import quorate:plugin/settings-save@0.1.0;
                 import quorate:plugin/replicas@0.1.0;
                 import quorate:plugin/repairs@0.1.0;
                 import quorate:plugin/backups@0.1.0;

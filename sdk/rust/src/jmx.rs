@@ -1,5 +1,7 @@
-//! Reads and operations of a node's MBeans.
+//! Reads, writes and operations of a node's MBeans.
 use crate::{CallError, JmxOperation, JmxOptions};
+use core::fmt;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The JSON form of an attribute.
@@ -52,6 +54,69 @@ pub trait JmxChange {
         operation: &JmxOperation,
         options: &JmxOptions,
     ) -> Result<BeanValue, CallError>;
+}
+
+/// A value that [`JmxWrite`] can set. quorate converts it to the Java type of the attribute.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum SimpleValue {
+    /// A `String`.
+    Text(String),
+    /// A `boolean`.
+    Boolean(bool),
+    /// An `int` or a `long`. An attribute with fractions takes it too.
+    Integer(i64),
+    /// A finite `float` or `double`.
+    Number(f64),
+}
+
+macro_rules! simple_values {
+    ($($variant:ident: $($source:ty),*;)*) => {$($(
+        impl From<$source> for SimpleValue {
+            fn from(value: $source) -> Self {
+                Self::$variant(value.into())
+            }
+        }
+    )*)*};
+}
+
+simple_values! { Text: &str, &String, String; Boolean: bool; Integer: i32, u32, i64; Number: f64; }
+
+/// A text without quotes, and any other value as JSON.
+impl fmt::Display for SimpleValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(text) => f.write_str(text),
+            Self::Boolean(flag) => flag.fmt(f),
+            Self::Integer(number) => number.fmt(f),
+            Self::Number(number) => Value::from(*number).fmt(f),
+        }
+    }
+}
+
+/// The values of an attribute before and after it was set.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AttributeChange {
+    /// The old value.
+    pub before: SimpleValue,
+    /// The value that Cassandra shows now. It may spell a text in its own way.
+    pub after: SimpleValue,
+}
+
+/// The permission `jmx-write`: to set the attributes that the manifest lists in
+/// `writable_attributes`, on the current node.
+pub trait JmxWrite {
+    /// Reads an attribute, sets it at most once, and reads it back.
+    ///
+    /// # Errors
+    /// `lost` if it may have been set. It is unchanged after any other error, such as `jmx` if
+    /// Cassandra refuses the value, and `not-applied` if it ignores a number or a boolean.
+    fn set_attribute(
+        &self,
+        bean: &str,
+        attribute: &str,
+        value: impl Into<SimpleValue>,
+    ) -> Result<AttributeChange, CallError>;
 }
 
 /// Returns the value of a key in a bean's name. As in Java, a quoted value keeps its quotes.

@@ -74,6 +74,7 @@ pub use args::Args;
 pub use arguments::{ArgumentValue, Arguments};
 pub use blocks::{
     CassandraPaths, ServiceControl, ServiceStep, SettingValue, Settings, SettingsChange,
+    SettingsSave,
 };
 pub use call::{CallError, Exit, Finished, Output, Request};
 pub use facts::NodeFactsExt;
@@ -82,7 +83,10 @@ pub use host::{
     Backups, Content, Cql, CqlChange, Files, Host, Level, Machines, Nodetool, PeerFiles,
     PeerScript, Repairs, Replicas, Script, Shell, Tunables,
 };
-pub use jmx::{AttributeValue, BeanValue, Jmx, JmxChange, bean_property};
+pub use jmx::{
+    AttributeChange, AttributeValue, BeanValue, Jmx, JmxChange, JmxWrite, SimpleValue,
+    bean_property,
+};
 pub use manifest::{argument, manifest, strategy_manifest};
 pub use node::{Call, Node};
 pub use quorate_contract::{
@@ -96,8 +100,8 @@ pub use quorate_contract::{
     RANDOM_PASSWORD, Range, RemainingRanges, Remedy, RepairQuery, RepairedRanges, ReportItem,
     ResultNote, RingChange, RingRecord, RingRecordMember, RingState, RunContext, RunStatus,
     STAYS_OUT, Select, Stage, StrategyFact, StrategyManifest, StrategyNode, StrategyView,
-    StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult, WriteOptions,
-    latest,
+    StreamKind, Streams, TokenSpan, Topology, Unmet, Upload, UsageHint, WaitResult,
+    WritableAttribute, WriteOptions, latest,
 };
 pub use quorate_sdk_derive::{Arguments, Stages};
 pub use results::Results;

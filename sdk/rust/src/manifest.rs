@@ -20,6 +20,8 @@ pub fn manifest(name: &str, version: &str, summary: &str, impact: Impact) -> Man
         writable_directories: Vec::new(),
         beans: Vec::new(),
         jmx_operations: Vec::new(),
+        writable_attributes: Vec::new(),
+        saved_settings: Vec::new(),
         gates: Vec::new(),
         programs: Vec::new(),
         variables: Vec::new(),

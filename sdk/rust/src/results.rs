@@ -25,7 +25,7 @@ impl<H: Host + Results> Node<H> {
     /// Sets the value that later stages can read. It is journalled, so it must hold no secret.
     ///
     /// # Errors
-    /// `too-large` above 8 KiB of JSON; `invalid` if the value has no JSON form.
+    /// `too-large` above the run's share of `value-bytes`; `invalid` if the value has no JSON form.
     pub fn set_value(&self, value: &(impl Serialize + ?Sized)) -> Result<(), Failure> {
         let json = serde_json::to_string(value).map_err(|error| {
             Failure::new("invalid", format!("cannot encode the run's value: {error}"))

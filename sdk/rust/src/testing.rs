@@ -7,7 +7,7 @@ mod results;
 
 pub use blocks::{cassandra_paths, setting_values};
 pub use cluster::{ScriptedCluster, member, topology};
-pub use jmx::{attribute_values, bean_names};
+pub use jmx::{attribute_change, attribute_values, bean_names};
 pub use results::node_values;
 
 use crate::{

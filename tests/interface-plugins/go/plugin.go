@@ -29,7 +29,7 @@ var manifest = quorate.Manifest{
 	},
 	ClusterChange: "delete",
 
-	WritableAttributes: []quorate.WritableAttribute{{Bean: "d:*", Attribute: "Value"}},
+	WritableAttributes: []quorate.WritableAttribute{{Bean: "org.apache.cassandra.db:*", Attribute: "Value"}},
 	SavedSettings:      []string{"concurrent_reads", "concurrent_writes"},
 
 	Plan: func(_ quorate.Args, context quorate.PlanContext) ([]quorate.Stage, error) {
@@ -142,7 +142,7 @@ func readBeans(node *quorate.Node) (quorate.Outcome, error) {
 func setAttributes(node *quorate.Node) (quorate.Outcome, error) {
 	var changes []string
 	for _, value := range []any{"zä", true, int64(-1 << 63), -0.5} {
-		change := must(quorate.SetAttribute(node, "d:k=a", "Value", value))
+		change := must(quorate.SetAttribute(node, "org.apache.cassandra.db:k=a", "Value", value))
 		changes = append(changes, fmt.Sprintf("%v>%v", change.Before, change.After))
 	}
 	return quorate.Done(strings.Join(changes, " "))

@@ -11,7 +11,7 @@ const manifest = {
   permissions: ['report-repairs', 'report-backups', 'remote-secrets'],
   beans: ['d:*'],
   jmxOperations: ['count-repairs'],
-  writableAttributes: [{ bean: 'd:*', attribute: 'Value' }],
+  writableAttributes: [{ bean: 'org.apache.cassandra.db:*', attribute: 'Value' }],
   savedSettings: ['concurrent_reads', 'concurrent_writes'],
   settings: ['concurrent_reads', 'concurrent_writes'],
   help: { group: 'data', suggestFor: ['any'] },
@@ -72,7 +72,7 @@ function readBeans({ jmx }) {
 }
 
 function setAttributes({ jmx }) {
-  const changes = ['zä', true, -(2n ** 63n), -0.5].map((value) => jmx.set('d:k=a', 'Value', value));
+  const changes = ['zä', true, -(2n ** 63n), -0.5].map((value) => jmx.set('org.apache.cassandra.db:k=a', 'Value', value));
   return done(changes.map(({ before, after }) => `${before}>${after}`).join(' '));
 }
 

@@ -44,7 +44,7 @@ def plan(_args: Args, context: PlanContext) -> list[Stage]:
     permissions=["report-repairs", "report-backups", "remote-secrets"],
     beans=["d:*"],
     jmx_operations=["count-repairs"],
-    writable_attributes=[("d:*", "Value")],
+    writable_attributes=[("org.apache.cassandra.db:*", "Value")],
     saved_settings=["concurrent_reads", "concurrent_writes"],
     settings=["concurrent_reads", "concurrent_writes"],
     help={"group": "data", "suggest-for": ["any"]},
@@ -120,7 +120,7 @@ def read_beans(node: Node) -> Outcome:
 
 def set_attributes(node: Node) -> Outcome:
     values: list[str | bool | int | float] = ["zä", True, -(2**63), -0.5]
-    changes = [node.jmx.set("d:k=a", "Value", value) for value in values]
+    changes = [node.jmx.set("org.apache.cassandra.db:k=a", "Value", value) for value in values]
     return Done(" ".join(f"{change.before}>{change.after}" for change in changes).lower())
 
 

@@ -15,9 +15,9 @@ use crate::{
     },
 };
 use quorate_ports::{
-    BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology, Gauge, Invoked,
-    Jmx, JmxFuture, JmxOperation, NodeHost, NodetoolCheck, OwnState, ReplicationOverrides,
-    SchemaReport,
+    AttributeWrite, BeanError, BoxFuture, Cluster, ClusterError, CommandLine, DiscoveredTopology,
+    Gauge, Invoked, Jmx, JmxFuture, JmxOperation, NodeHost, NodetoolCheck, OwnState,
+    ReplicationOverrides, SchemaReport,
 };
 use quorate_ring::{
     Address, ClusterName, ExpectedNode, RingMember, canonical_release,
@@ -292,6 +292,20 @@ impl Jmx for JmxFirstCluster {
     ) -> JmxFuture<'a, Invoked> {
         let prepare = boxed(move |beans| PreparedOperation::new(beans, operation));
         Box::pin(async move { Ok(self.router.read_beans(node, &prepare).await?.send().await) })
+    }
+
+    fn set_attribute<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        write: &'a AttributeWrite,
+    ) -> JmxFuture<'a, Invoked> {
+        let prepare = boxed(move |beans| PreparedOperation::for_write(beans, write));
+        Box::pin(async move {
+            Ok(match self.router.read_beans(node, &prepare).await? {
+                Ok(prepared) => prepared.send().await,
+                Err(refusal) => Invoked::Failed(refusal),
+            })
+        })
     }
 
     fn bean_names<'a>(

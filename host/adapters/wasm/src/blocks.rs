@@ -1,5 +1,5 @@
-//! The building blocks `service`, `settings` and `settings-change`: procedures of `plugins/lib`
-//! that the host runs for a command, which then needs no shell.
+//! The building blocks `service`, `settings`, `settings-change` and `settings-save`: procedures of
+//! `plugins/lib` that the host runs for a command, which then needs no shell.
 //!
 //! A block is journalled as the calls that it makes. A newer quorate must make the same calls to
 //! replay an interrupted run; only the text of a script may change.
@@ -9,11 +9,12 @@ mod yaml_draft;
 
 use crate::import_capabilities::Capability;
 use quorate_contract::{ArgumentRole, Manifest, NodeFacts, RunContext};
+use quorate_drift::RunningSettings;
 use quorate_lifecycle::{Paths, setting_edits::SettingEdit};
 use quorate_ports::{CallError, RunInput};
 use quorate_sdk::{
-    Args, ArgumentValue as _, Failure, Files, Host, Node, Nodetool, Script, ServiceCommand,
-    ServiceStep, SettingValue, Shell,
+    Args, ArgumentValue as _, Cql, Failure, Files, Host, Jmx, Node, Nodetool, Script,
+    ServiceCommand, ServiceStep, SettingValue, Shell,
 };
 use quorate_service::ServiceBlock;
 use serde_json::Value;
@@ -21,12 +22,9 @@ use setting_calls::EditGrant;
 use std::collections::BTreeMap;
 use yaml_draft::YamlDraft;
 
-const BLOCKS: [Capability; 3] =
-    [Capability::Service, Capability::Settings, Capability::SettingsChange];
-
 fn uses_paths(capabilities: &[Capability]) -> bool {
-    capabilities.contains(&Capability::Settings)
-        || capabilities.contains(&Capability::SettingsChange)
+    let blocks = [Capability::Settings, Capability::SettingsChange, Capability::SettingsSave];
+    blocks.iter().any(|block| capabilities.contains(block))
 }
 
 /// Returns `true` if a command may run any program, and not only listed ones.
@@ -41,6 +39,7 @@ pub(crate) struct RunBlocks {
     pub(crate) context: RunContext,
     pub(crate) state: BlockState,
     edit_grant: EditGrant,
+    saved_keys: Vec<String>,
     counts_as_out: bool,
 }
 
@@ -54,7 +53,7 @@ impl RunBlocks {
         capabilities: &[Capability],
         input: &RunInput,
     ) -> Result<Option<Box<Self>>, Failure> {
-        if !BLOCKS.iter().any(|block| capabilities.contains(block)) {
+        if !capabilities.contains(&Capability::Service) && !uses_paths(capabilities) {
             return Ok(None);
         }
         Ok(Some(Box::new(Self {
@@ -65,6 +64,7 @@ impl RunBlocks {
                 keys: manifest.settings.clone(),
                 has_full_shell: has_full_shell(manifest, capabilities),
             },
+            saved_keys: manifest.saved_settings.clone(),
             counts_as_out: input.counts_as_out,
         })))
     }
@@ -97,6 +97,15 @@ impl RunBlocks {
     pub(crate) fn check_edit(&self, edits: &[SettingEdit]) -> Result<(), CallError> {
         self.require_out("change settings")?;
         self.edit_grant.check(edits)
+    }
+
+    /// Denies a save that is not granted, or that the run's own edits would overwrite.
+    pub(crate) fn check_save(&self, settings: &[(String, String)]) -> Result<(), CallError> {
+        if self.has_unwritten_edits() {
+            let why = "the plugin must restart Cassandra for its edits before it saves settings";
+            return Err(CallError::Invalid(why.into()));
+        }
+        setting_calls::check_save(&self.saved_keys, settings)
     }
 
     fn require_out(&self, what: &str) -> Result<(), CallError> {
@@ -183,6 +192,21 @@ impl BlockState {
         let draft = self.current_draft(node)?;
         self.draft = draft.clone().edited(node, edits)?;
         Ok(self.draft.is_some() || draft.is_newer_than_process(node)?)
+    }
+
+    /// Writes running values to the file at once. Returns `true` if the file has changed.
+    pub(crate) fn save_settings<H: Host + Cql + Files + Jmx + Script>(
+        &mut self,
+        node: &Node<H>,
+        settings: &[(String, String)],
+        is_mock_node: bool,
+    ) -> Result<bool, Failure> {
+        let draft = self.current_draft(node)?;
+        let running = match is_mock_node {
+            true => RunningSettings::assume(node, settings)?,
+            false => RunningSettings::read(node, settings)?,
+        };
+        draft.save(node, settings, &running)
     }
 
     fn current_draft<H: Host + Files + Script>(

@@ -160,4 +160,8 @@ impl HostCalls for CallRelay {
     fn is_replaying(&self) -> bool {
         self.calls.is_replaying()
     }
+
+    fn is_mock_node(&self) -> bool {
+        self.calls.is_mock_node()
+    }
 }

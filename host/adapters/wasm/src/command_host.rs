@@ -116,7 +116,8 @@ impl WasmCommand {
         let value_bytes = context.targets.as_ref().map_or(0, |_| calls.job_values().size_bytes());
         let limits = self.component.limits.with_room_for_values(value_bytes);
         let limits = limits.with_room_for_targets(context.targets.as_ref().map_or(0, Vec::len));
-        let buffer = ResultBuffer::new(context.target_count);
+        let budget = usize::try_from(limits.value_bytes).unwrap_or(usize::MAX);
+        let buffer = ResultBuffer::new(context.target_count).with_value_budget(budget);
         let is_dry_run_stage = self.manifest.dry_run_stages.contains(&context.stage);
         let is_own_dry_run = is_own_dry_run(&self.manifest, &context.arguments);
         let rules = self.permissions.rules(&self.manifest, &context.arguments);
@@ -195,7 +196,8 @@ impl CommandHost for WasmCommand {
     }
 
     fn uses_cql(&self) -> bool {
-        [Capability::Cql, Capability::CqlChange].iter().any(|it| self.capabilities.contains(it))
+        let capabilities = [Capability::Cql, Capability::CqlChange, Capability::SettingsSave];
+        capabilities.iter().any(|capability| self.capabilities.contains(capability))
     }
 
     fn manifest(&self) -> &Manifest {

@@ -1,4 +1,5 @@
 //! The resource limits of a guest.
+use quorate_contract::ResultBuffer;
 
 /// The limits of every component that an engine loads. Exceeding one traps the guest. It never sees
 /// an error that it could act on, so a replay cannot depend on a machine's speed.
@@ -18,6 +19,8 @@ pub struct GuestLimits {
     pub request_bytes: u64,
     /// Bytes of one run's requests, peer scripts' output and CQL rows, which the journal keeps.
     pub journal_bytes: u64,
+    /// Bytes that the values of one stage's runs share.
+    pub value_bytes: u64,
     /// Lines that one run may log, progress included.
     pub log_lines: u64,
     /// Bytes that one run may log.
@@ -37,6 +40,7 @@ impl Default for GuestLimits {
             actions: 10_000,
             request_bytes: 8 << 20,
             journal_bytes: 256 << 20,
+            value_bytes: ResultBuffer::VALUE_BUDGET as u64,
             log_lines: 10_000,
             log_bytes: 4 << 20,
             compile_ms: 120_000,
@@ -47,7 +51,7 @@ impl Default for GuestLimits {
 
 impl GuestLimits {
     /// The names that [`GuestLimits::set`] takes.
-    pub const NAMES: [&'static str; 9] = [
+    pub const NAMES: [&'static str; 10] = [
         "cpu-ms",
         "memory-bytes",
         "actions",
@@ -57,6 +61,7 @@ impl GuestLimits {
         "compile-ms",
         "compile-bytes",
         "journal-bytes",
+        "value-bytes",
     ];
 
     /// Sets a limit from an assignment such as `cpu-ms=5000`, the form that limit errors suggest.
@@ -77,6 +82,7 @@ impl GuestLimits {
             "compile-ms" => &mut self.compile_ms,
             "compile-bytes" => &mut self.compile_bytes,
             "journal-bytes" => &mut self.journal_bytes,
+            "value-bytes" => &mut self.value_bytes,
             _ => {
                 let names = Self::NAMES.join(", ");
                 return Err(format!("unknown plugin limit '{name}'; use one of: {names}"));
@@ -91,13 +97,13 @@ impl GuestLimits {
     /// Returns the limits of a run that may have to parse this many bytes of values. Without the
     /// addition, a report that works on 30 nodes could fail on 3,000.
     pub(crate) fn with_room_for_values(self, bytes: usize) -> Self {
-        const MAX_COUNTED_BYTES: usize = 32 << 20;
         /// Parsed maps and lists are many times larger than their JSON.
         const MEMORY_FACTOR: u64 = 16;
         const BYTES_PER_CPU_MS: u64 = 1 << 10;
-        let bytes = bytes.min(MAX_COUNTED_BYTES) as u64;
+        // A small budget still leaves each run its 8 KiB.
+        let bytes = (bytes as u64).min(self.value_bytes.max(Self::default().value_bytes));
         Self {
-            memory_bytes: self.memory_bytes.saturating_add(bytes * MEMORY_FACTOR),
+            memory_bytes: self.memory_bytes.saturating_add(bytes.saturating_mul(MEMORY_FACTOR)),
             cpu_ms: self.cpu_ms.saturating_add(bytes / BYTES_PER_CPU_MS),
             ..self
         }
@@ -119,7 +125,8 @@ impl GuestLimits {
         let Self { cpu_ms, memory_bytes, actions, request_bytes, .. } = *self;
         let Self { log_lines, log_bytes, compile_ms, compile_bytes, journal_bytes, .. } = *self;
         let run = [cpu_ms, memory_bytes, actions, request_bytes, log_lines, log_bytes];
-        let values = run.into_iter().chain([compile_ms, compile_bytes, journal_bytes]);
+        let values =
+            run.into_iter().chain([compile_ms, compile_bytes, journal_bytes, self.value_bytes]);
         Self::NAMES.iter().zip(values).map(|(name, value)| format!("{name}={value}")).collect()
     }
 }
@@ -200,6 +207,7 @@ mod tests {
             compile_ms: 7,
             compile_bytes: 7,
             journal_bytes: 7,
+            value_bytes: 7,
         };
         assert_eq!(limits, seven);
         for wrong in ["cpu-ms", "cpu=1", "cpu-ms=2s", "cpu-ms=-1"] {
@@ -238,7 +246,7 @@ mod tests {
     #[test]
     fn room_for_values_grows_up_to_a_bound() {
         for (bytes, mib, cpu_ms) in
-            [(0, 64, 2_000), (3_000 * 8_192, 439, 26_000), (usize::MAX, 576, 34_768)]
+            [(0, 64, 2_000), (3_000 * 8_192, 439, 26_000), (usize::MAX, 1_088, 67_536)]
         {
             let limits = GuestLimits::default().with_room_for_values(bytes);
             assert_eq!((limits.memory_bytes >> 20, limits.cpu_ms), (mib, cpu_ms));

@@ -40,6 +40,8 @@ pub enum Capability {
     Jmx,
     /// Invoke the listed JMX operations.
     JmxChange,
+    /// Set the listed JMX attributes.
+    JmxWrite,
     /// Create, stop and delete machines through the cluster's provider.
     Machines,
     /// Stop and start Cassandra.
@@ -48,11 +50,13 @@ pub enum Capability {
     Settings,
     /// Edit the listed keys of cassandra.yaml.
     SettingsChange,
+    /// Save the running values of the listed keys in cassandra.yaml.
+    SettingsSave,
 }
 
 impl Capability {
     /// All capabilities.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 16] = [
         Self::Nodetool,
         Self::Shell,
         Self::Script,
@@ -63,10 +67,12 @@ impl Capability {
         Self::CqlChange,
         Self::Jmx,
         Self::JmxChange,
+        Self::JmxWrite,
         Self::Machines,
         Self::Service,
         Self::Settings,
         Self::SettingsChange,
+        Self::SettingsSave,
     ];
 
     /// Returns the name of its interface, as `--grant` takes it.
@@ -82,10 +88,12 @@ impl Capability {
             Self::CqlChange => "cql-change",
             Self::Jmx => "jmx",
             Self::JmxChange => "jmx-change",
+            Self::JmxWrite => "jmx-write",
             Self::Machines => "machines",
             Self::Service => "service",
             Self::Settings => "settings",
             Self::SettingsChange => "settings-change",
+            Self::SettingsSave => "settings-save",
         }
     }
 }
@@ -108,6 +116,7 @@ impl fmt::Display for Capability {
             }
             Self::Jmx => "read the listed MBeans on any node of the cluster",
             Self::JmxChange => "invoke the listed JMX operations on any node of the cluster",
+            Self::JmxWrite => "set over JMX",
             Self::Machines => {
                 "create, stop and delete your cluster's machines, which may cost money"
             }
@@ -118,6 +127,9 @@ impl fmt::Display for Capability {
                 "find Cassandra's directories, and read settings other than passwords"
             }
             Self::SettingsChange => "change the listed settings in cassandra.yaml",
+            Self::SettingsSave => {
+                "save the running values of the listed settings in cassandra.yaml"
+            }
         })
     }
 }
@@ -258,25 +270,14 @@ fn parse_imports(imports: &[&str]) -> Result<Vec<ContractInterface>, String> {
             "backups" => ContractInterface::Backups,
             "results" => ContractInterface::Results,
             "tunables" => ContractInterface::Tunables,
-            "nodetool" => ContractInterface::Granted(Capability::Nodetool),
-            "shell" => ContractInterface::Granted(Capability::Shell),
-            "script" => ContractInterface::Granted(Capability::Script),
-            "files" => ContractInterface::Granted(Capability::Files),
-            "peer-script" => ContractInterface::Granted(Capability::PeerScript),
-            "peer-files" => ContractInterface::Granted(Capability::PeerFiles),
-            "cql" => ContractInterface::Granted(Capability::Cql),
-            "cql-change" => ContractInterface::Granted(Capability::CqlChange),
-            "jmx" => ContractInterface::Granted(Capability::Jmx),
-            "jmx-change" => ContractInterface::Granted(Capability::JmxChange),
-            "machines" => ContractInterface::Granted(Capability::Machines),
-            "service" => ContractInterface::Granted(Capability::Service),
-            "settings" => ContractInterface::Granted(Capability::Settings),
-            "settings-change" => ContractInterface::Granted(Capability::SettingsChange),
             _ => {
-                return Err(format!(
-                    "it imports {import}, which this version of quorate does not provide; try a \
-                     newer quorate"
-                ));
+                let named = Capability::ALL.into_iter().find(|known| known.name() == interface);
+                ContractInterface::Granted(named.ok_or_else(|| {
+                    format!(
+                        "it imports {import}, which this version of quorate does not provide; try \
+                         a newer quorate"
+                    )
+                })?)
             }
         });
     }

@@ -199,8 +199,8 @@ pub struct TryArgs {
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct ConsentArgs {
     /// Permissions to give without asking, separated by commas: nodetool, shell, script, files,
-    /// peer-script, peer-files, cql, cql-change, jmx, jmx-change, machines, service, settings,
-    /// settings-change, and those of `plugin grant`
+    /// peer-script, peer-files, cql, cql-change, jmx, jmx-change, jmx-write, machines, service,
+    /// settings, settings-change, settings-save, and those of `plugin grant`
     #[arg(long, value_name = "CAPABILITY", value_delimiter = ',')]
     pub(crate) grant: Option<Vec<String>>,
     /// Do not ask about permissions; fail if a new one is not in --grant

@@ -311,8 +311,7 @@ fn describe_call(request: CallRequest) -> Option<(Option<String>, UsedCall)> {
             Some((call.options.node, UsedCall { login, secrets, ..statement }))
         }
         CallRequest::Jmx(call) | CallRequest::JmxIntent(call) => {
-            let words = call.request.words().into_iter().map(String::from).collect();
-            Some((call.options.node, used(call.request.interface(), words)))
+            Some((call.options.node, used(call.request.interface(), call.request.words())))
         }
         CallRequest::Job(JobCall::Machine(call)) => {
             let (verb, key) = call.parts();

@@ -42,9 +42,9 @@ pub enum CallRequest {
     /// A change that is about to be sent. Its [`Self::Cql`] follows with the result; after a crash,
     /// another intent does.
     CqlIntent(CqlCall),
-    /// Reads MBeans, or invokes an operation.
+    /// Reads MBeans, sets an attribute, or invokes an operation.
     Jmx(JmxCall),
-    /// An operation that is about to be sent. Its [`Self::Jmx`] follows; after a crash, as lost.
+    /// A change that is about to be sent. Its [`Self::Jmx`] follows; it is never sent again.
     JmxIntent(JmxCall),
 }
 
@@ -184,12 +184,14 @@ pub enum CallAnswer {
     Jmx(Result<JmxAnswer, CallError>),
     /// To [`CallRequest::JmxIntent`]. The component does not see it.
     JmxIntent,
+    /// To the [`CallRequest::JmxIntent`] of a write: the attribute's old value, as JSON.
+    WriteIntent(String),
 }
 
 impl CallAnswer {
     /// Returns `true` if it only records that a change is about to be sent.
     pub fn is_intent(&self) -> bool {
-        matches!(self, Self::CqlIntent | Self::JmxIntent)
+        matches!(self, Self::CqlIntent | Self::JmxIntent | Self::WriteIntent(_))
     }
 
     /// Returns `true` if this kind of answer belongs to that kind of request.
@@ -209,7 +211,7 @@ impl CallAnswer {
                 | (CallRequest::Cql(_), Self::Cql(_))
                 | (CallRequest::CqlIntent(_), Self::CqlIntent)
                 | (CallRequest::Jmx(_), Self::Jmx(_))
-                | (CallRequest::JmxIntent(_), Self::JmxIntent)
+                | (CallRequest::JmxIntent(_), Self::JmxIntent | Self::WriteIntent(_))
         )
     }
 }
@@ -488,6 +490,7 @@ impl fmt::Display for CallAnswer {
             Self::Job(Ok(document)) => write!(f, "{document}"),
             Self::Cql(Ok(result)) => write!(f, "rows: {}", result.rows.len()),
             Self::CqlIntent | Self::JmxIntent => f.write_str("about to be sent"),
+            Self::WriteIntent(before) => write!(f, "about to replace {before}"),
             Self::Jmx(Ok(answer)) => answer.fmt(f),
             Self::Act(Err(error))
             | Self::Jmx(Err(error))

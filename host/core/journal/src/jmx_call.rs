@@ -1,5 +1,6 @@
 //! A component's calls over JMX, as they are journalled, and the rules for their answers.
 use crate::{
+    AttributeWrite,
     bean_pattern::BeanPattern,
     bean_secrets::{is_secret_name, mask_secrets},
 };
@@ -34,7 +35,7 @@ pub enum JmxRefusal {
     LargeAnswer,
 }
 
-/// A call of `jmx` or `jmx-change`.
+/// A call of `jmx`, `jmx-change` or `jmx-write`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JmxCall {
     /// The function with its argument.
@@ -43,7 +44,7 @@ pub struct JmxCall {
     pub options: JmxOptions,
 }
 
-/// The functions of `jmx` and `jmx-change`.
+/// The functions of `jmx`, `jmx-change` and `jmx-write`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum JmxRequest {
@@ -59,6 +60,8 @@ pub enum JmxRequest {
     },
     /// `invoke`.
     Invoke(JmxOperation),
+    /// `set`.
+    Set(AttributeWrite),
 }
 
 impl JmxCall {
@@ -86,6 +89,10 @@ impl JmxCall {
             }
             JmxRequest::Names { pattern, .. } => drop(parse_asked(pattern)?),
             JmxRequest::Invoke(operation) => check_operation(operation)?,
+            JmxRequest::Set(write) => {
+                check_attribute(&write.bean, &write.attribute)?;
+                write.check().map_err(JmxRefusal::Invalid)?;
+            }
         }
         Ok(Self { request, options })
     }
@@ -141,12 +148,21 @@ fn covered_by<'a>(patterns: impl IntoIterator<Item = &'a String>) -> impl Fn(&st
 impl JmxRequest {
     /// Returns `true` if it may change the node, and so must be sent at most once.
     pub fn is_change(&self) -> bool {
-        matches!(self, Self::Invoke(operation) if operation.is_change())
+        self.write().is_some() || matches!(self, Self::Invoke(operation) if operation.is_change())
+    }
+
+    /// Returns the attribute and its new value, if it sets one.
+    pub fn write(&self) -> Option<&AttributeWrite> {
+        if let Self::Set(write) = self { Some(write) } else { None }
     }
 
     /// Returns the name of its interface.
     pub fn interface(&self) -> &'static str {
-        if matches!(self, Self::Invoke(_)) { "jmx-change" } else { "jmx" }
+        match self {
+            Self::Read(_) | Self::Names { .. } => "jmx",
+            Self::Invoke(_) => "jmx-change",
+            Self::Set(_) => "jmx-write",
+        }
     }
 
     /// Returns the length of the component's texts.
@@ -155,6 +171,7 @@ impl JmxRequest {
             Self::Read(all) => all.iter().map(|(bean, name)| bean.len() + name.len()).sum(),
             Self::Names { pattern, .. } => pattern.len(),
             Self::Invoke(operation) => operation.to_string().len(),
+            Self::Set(write) => write.bean.len() + write.attribute.len() + write.json.len(),
         }
     }
 
@@ -167,7 +184,7 @@ impl JmxRequest {
         let excluded = match self {
             Self::Read(all) => all.iter().map(|(bean, _)| bean).find(|bean| !is_granted(bean)),
             Self::Names { pattern, .. } if is_granted(pattern) => None,
-            Self::Invoke(_) => None,
+            Self::Invoke(_) | Self::Set(_) => None,
             Self::Names { pattern, within } => {
                 let asked = BeanPattern::parse(pattern).map_err(|_| pattern.clone())?;
                 let shared = granted.iter().filter(|text| {
@@ -180,15 +197,18 @@ impl JmxRequest {
     }
 
     /// Returns the function's name and all of its arguments.
-    pub fn words(&self) -> Vec<&str> {
-        match self {
+    pub fn words(&self) -> Vec<String> {
+        let value = self.write().map(AttributeWrite::value_text).unwrap_or_default();
+        let words = match self {
             Self::Read(all) => {
                 let names = all.iter().flat_map(|(bean, name)| [bean.as_str(), name.as_str()]);
                 ["read"].into_iter().chain(names).collect()
             }
             Self::Names { pattern, .. } => vec!["names", pattern],
             Self::Invoke(operation) => [vec!["invoke"], operation.words()].concat(),
-        }
+            Self::Set(write) => vec!["set", &write.bean, &write.attribute, &value],
+        };
+        words.into_iter().map(String::from).collect()
     }
 }
 
@@ -264,6 +284,13 @@ pub enum JmxAnswer {
     Names(Vec<String>),
     /// To `invoke`: the result as JSON text.
     Returned(String),
+    /// To `set`.
+    Written {
+        /// The old value, as JSON text.
+        before: String,
+        /// The value that was read back, as JSON text.
+        after: String,
+    },
 }
 
 impl JmxAnswer {
@@ -287,6 +314,7 @@ impl JmxAnswer {
             Self::Values(results) => results.iter().map(size).sum(),
             Self::Names(names) => names.iter().map(String::len).sum(),
             Self::Returned(text) => text.len(),
+            Self::Written { before, after } => before.len() + after.len(),
         }
     }
 
@@ -315,6 +343,7 @@ impl fmt::Display for JmxAnswer {
             Self::Values(results) => write!(f, "attributes: {}", results.len())?,
             Self::Names(names) => write!(f, "beans: {}", names.len())?,
             Self::Returned(text) => write!(f, "returned {text}")?,
+            Self::Written { before, after } => write!(f, "was {before}, is {after}")?,
         }
         self.first_error().map_or(Ok(()), |message| write!(f, "; {message}"))
     }

@@ -1,8 +1,9 @@
 //! Folds the records of a job into a [`JobView`]: its state machine, actions, progress and
 //! messages.
 use crate::{
-    ActionClose, ActionId, BootId, Exit, GrantRecord, JobDefinition, JournalEntry, LogLevel, Nonce,
-    NoticeState, ProgressCount, Record, ResultNotes, Roster, RunResults, WorkClock,
+    ActionClose, ActionId, BootId, ChangedAttributes, Exit, GrantRecord, JobDefinition,
+    JournalEntry, LogLevel, Nonce, NoticeState, ProgressCount, Record, ResultNotes, Roster,
+    RunResults, WorkClock,
     record::{FORMAT, OLDEST},
 };
 use quorate_ring::NodeId;
@@ -58,6 +59,8 @@ pub struct JobView {
     pub messages: Vec<JobMessage>,
     /// The notes on the job's result.
     pub notes: ResultNotes,
+    /// The JMX attributes that the job has set.
+    pub attributes: ChangedAttributes,
     /// The values of the runs, and the report.
     pub results: RunResults,
     /// The state of the job's notices.
@@ -163,6 +166,7 @@ impl JobView {
             progress_counts: BTreeMap::new(),
             messages: Vec::new(),
             notes: ResultNotes::default(),
+            attributes: ChangedAttributes::default(),
             results: RunResults::default(),
             notices: NoticeState::new(created),
             handed_over: false,
@@ -275,6 +279,11 @@ impl JobView {
                          `{now}` now"
                 );
                 self.push_message(entry.at, Some(*node), LogLevel::Error, &text);
+            }
+            Record::Answered { node, request: Some(request), answer, .. } => {
+                if let Some((request, answer)) = request.as_inline().zip(answer.as_inline()) {
+                    self.attributes.apply(*node, request, answer);
+                }
             }
             Record::Run { .. }
             | Record::Answered { .. }

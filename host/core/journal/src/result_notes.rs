@@ -1,6 +1,8 @@
 //! Collects what qualifies a job's result: the notes of its runs, and the nodes that were left out.
 mod undo;
 
+pub(crate) use undo::ChangeState;
+
 use quorate_contract::ResultNote;
 use quorate_ring::NodeId;
 use quorate_schedule::{Instruction, Job, NodePhase, Transition};

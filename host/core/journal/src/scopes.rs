@@ -2,7 +2,10 @@
 //!
 //! A manifest declares them. `plugins.lock`, a job's grant, policies, updates and the consent
 //! screen all work on [`Scopes`], so a new kind of list is one variant of [`Scope`].
-use crate::bean_pattern::BeanPattern;
+use crate::{
+    attribute_write::{check_writable, scope_entry, split_scope_entry},
+    bean_pattern::BeanPattern,
+};
 use core::fmt;
 use quorate_contract::{DEFAULT_BEANS, JmxOperation, Manifest, Permission};
 use quorate_spec::PluginEffects;
@@ -33,8 +36,12 @@ pub enum Scope {
     Beans,
     /// Names of the JMX operations that may be invoked.
     JmxOperations,
+    /// JMX attributes that may be set, each as `ATTRIBUTE of PATTERN`.
+    WritableAttributes,
     /// Keys of `cassandra.yaml` that may be edited.
     Settings,
+    /// Keys of `cassandra.yaml` whose running values may be saved.
+    SavedSettings,
     /// Flags that take a name without `--allow-shell`.
     OperatorArguments,
     /// Flags with which the command counts as read-only.
@@ -53,7 +60,9 @@ impl Scope {
         Self::WritableDirectories,
         Self::Beans,
         Self::JmxOperations,
+        Self::WritableAttributes,
         Self::Settings,
+        Self::SavedSettings,
         Self::OperatorArguments,
         Self::SkipConfirmation,
         Self::ExceptionFlags,
@@ -70,7 +79,9 @@ impl Scope {
             Self::WritableDirectories => &["files"],
             Self::Beans => &["jmx"],
             Self::JmxOperations => &["jmx-change"],
+            Self::WritableAttributes => &["jmx-write"],
             Self::Settings => &["settings-change"],
+            Self::SavedSettings => &["settings-save"],
             Self::OperatorArguments => &["operator-arguments"],
             Self::SkipConfirmation => &["skip-confirmation"],
             Self::ExceptionFlags => &["exception-flags"],
@@ -88,7 +99,9 @@ impl Scope {
             | Self::WritableDirectories => true,
             Self::Beans
             | Self::JmxOperations
+            | Self::WritableAttributes
             | Self::Settings
+            | Self::SavedSettings
             | Self::OperatorArguments
             | Self::SkipConfirmation
             | Self::ExceptionFlags => false,
@@ -128,7 +141,12 @@ impl Scope {
             }
             Self::Beans => if_any(&[&manifest.beans]),
             Self::JmxOperations => if_any(&[&manifest.jmx_operations]),
+            Self::WritableAttributes => {
+                let pairs = manifest.writable_attributes.iter();
+                if_any(&[&pairs.map(|pair| scope_entry(&pair.bean, &pair.attribute)).collect()])
+            }
             Self::Settings => if_any(&[&manifest.settings]),
+            Self::SavedSettings => if_any(&[&manifest.saved_settings]),
             Self::OperatorArguments => flags(Permission::OperatorArguments),
             Self::SkipConfirmation => flags(Permission::SkipConfirmation),
             Self::ExceptionFlags => flags(Permission::ExceptionFlags),
@@ -149,7 +167,12 @@ impl Scope {
             | Self::ExceptionFlags => entry == item,
             Self::Beans => BeanPattern::parse(entry)
                 .is_ok_and(|entry| BeanPattern::parse(item).is_ok_and(|item| entry.covers(&item))),
-            Self::Tables | Self::WritableTables | Self::Settings => is_below('.'),
+            Self::WritableAttributes => split_scope_entry(entry)
+                .zip(split_scope_entry(item))
+                .is_some_and(|(own, asked)| own.1 == asked.1 && Self::Beans.covers(own.0, asked.0)),
+            Self::Tables | Self::WritableTables | Self::Settings | Self::SavedSettings => {
+                is_below('.')
+            }
             Self::Directories | Self::WritableDirectories => {
                 is_below('/') && item.split('/').all(|part| part != "..")
             }
@@ -189,7 +212,15 @@ impl Scope {
                 JmxOperation::NAMES.contains(&entry),
                 "an operation of jmx-change, such as bulk-load",
             ),
-            Self::Settings => (entry.split('.').all(|key| is_word(key, "_-")), "KEY or KEY.CHILD"),
+            Self::WritableAttributes => {
+                let Some((bean, attribute)) = split_scope_entry(entry) else {
+                    return Some("ATTRIBUTE of PATTERN");
+                };
+                return check_writable(bean, attribute).err().or(Self::Beans.missed_form(bean));
+            }
+            Self::Settings | Self::SavedSettings => {
+                (entry.split('.').all(|key| is_word(key, "_-")), "KEY or KEY.CHILD")
+            }
             Self::OperatorArguments | Self::SkipConfirmation | Self::ExceptionFlags => return None,
         };
         (!is_valid).then_some(form)
@@ -314,7 +345,17 @@ impl Scopes {
         // `import` moves or copies SSTables from any directory into any table.
         let imports = self.allows(Scope::NodetoolCommands, "import").then_some("nodetool");
         match scope {
-            Scope::NodetoolCommands | Scope::Settings => {}
+            Scope::NodetoolCommands | Scope::Settings | Scope::SavedSettings => {}
+            // Commands such as `setconcurrency` set attributes.
+            Scope::WritableAttributes => {
+                let is_setter = |name: &String| {
+                    ["set", "enable", "disable"].iter().any(|verb| name.starts_with(verb))
+                };
+                let commands = self.list(Scope::NodetoolCommands);
+                names.extend(
+                    commands.is_none_or(|all| all.iter().any(is_setter)).then_some("nodetool"),
+                );
+            }
             Scope::JmxOperations => names.extend(imports),
             // nodetool prints most of Cassandra's beans.
             Scope::Beans => {

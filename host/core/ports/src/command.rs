@@ -171,4 +171,8 @@ pub trait HostCalls: Send + Sync {
     fn progress(&self, text: String, part: Option<ProgressCount>);
     /// Returns `true` while an interrupted run is replayed and calls get their recorded answers.
     fn is_replaying(&self) -> bool;
+    /// Returns `true` on a mock node of `plugin test`, where a call leaves nothing to read back.
+    fn is_mock_node(&self) -> bool {
+        false
+    }
 }

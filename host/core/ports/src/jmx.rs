@@ -1,6 +1,7 @@
 //! The [`Jmx`] port: direct calls of a node's MBeans, which start no JVM there.
 use crate::{BoxFuture, ClusterError, NodeHost};
 use quorate_contract::JmxOperation;
+use quorate_journal::AttributeWrite;
 use quorate_ring::{ExpectedNode, Topology};
 use serde_json::Value;
 
@@ -43,7 +44,7 @@ pub enum BeanError {
     Failed(String),
 }
 
-/// The end of an operation that was sent.
+/// The end of an operation or a write that was sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Invoked {
     /// Its result, which is null if it has none.
@@ -110,6 +111,13 @@ pub trait Jmx: Send + Sync {
         &'a self,
         node: &'a NodeHost,
         operation: &'a JmxOperation,
+    ) -> JmxFuture<'a, Invoked>;
+
+    /// Sets an attribute, by the rules of [`Self::invoke`].
+    fn set_attribute<'a>(
+        &'a self,
+        node: &'a NodeHost,
+        write: &'a AttributeWrite,
     ) -> JmxFuture<'a, Invoked>;
 
     /// Returns the sorted names of the beans that match a pattern.

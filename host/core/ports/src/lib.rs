@@ -52,10 +52,10 @@ pub use provider::{MachineRequest, ProvidedMachine, Provider, ProviderError, Pro
 pub use quorate_contract::{JmxOperation, OnLost};
 pub use quorate_journal::coverage::TableSchema;
 pub use quorate_journal::{
-    ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, AttributeResult, BackupCall,
-    BootId, CallError, CapturedOutput, CqlCall, DirectoryLimits, Exit, JmxAnswer, JmxCall,
-    JmxRequest, JobCall, JobValues, LogLevel, MachineCall, NodeHost, Nonce, PastAction, PeerRead,
-    PeerScript, ProgressCount, RepairCall, Scope, Scopes,
+    ActionId, ActionKind, ActionOutcome, ActionRequest, ActionSecrets, AttributeResult,
+    AttributeWrite, BackupCall, BootId, CallError, CapturedOutput, CqlCall, DirectoryLimits, Exit,
+    JmxAnswer, JmxCall, JmxRequest, JobCall, JobValues, LogLevel, MachineCall, NodeHost, Nonce,
+    PastAction, PeerRead, PeerScript, ProgressCount, RepairCall, Scope, Scopes,
 };
 pub use quorate_schedule::{
     ClockSkew, DetachMethod, DirectoryPeer, FailureAdvice, Gauge, Instruction, IssuedInstruction,

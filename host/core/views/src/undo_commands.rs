@@ -1,27 +1,59 @@
-//! Turns the `undo` notes of a job's nodes into the commands that `show` prints.
+//! Turns the `undo` notes of a job's nodes, and the JMX attributes that it has set, into the commands
+//! that `show` prints.
 use crate::plural::counted;
-use quorate_journal::{JobView, ResultNote, StoredSpec};
+use quorate_journal::{ChangedAttribute, JobView, ResultNote, StoredSpec};
+use quorate_spec::{ArgumentValue, Spec};
 use serde::Serialize;
-use std::{collections::BTreeMap, fmt::Write};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Write,
+};
+
+/// The number of attributes that a description names.
+const MAX_SHOWN_ATTRIBUTES: usize = 10;
 
 /// The undo of all nodes that have equal notes.
 #[derive(Serialize)]
 pub struct UndoCommand<'a> {
-    /// `None` if the change cannot be undone.
+    /// `None` if no command undoes the change.
     pub line: Option<String>,
     nodes: Vec<String>,
     /// `false` if the nodes only may have the change.
     certain: bool,
-    text: &'a str,
+    text: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    attributes: Vec<OldAttribute<'a>>,
+}
+
+/// A JMX attribute with its value before the job.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct OldAttribute<'a> {
+    bean: &'a str,
+    attribute: &'a str,
+    before: String,
+}
+
+/// The undo of one node.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct NodeUndo<'a> {
+    certain: bool,
+    arguments: BTreeMap<String, Vec<String>>,
+    keep: Vec<String>,
+    text: String,
+    attributes: Vec<OldAttribute<'a>>,
 }
 
 impl UndoCommand<'_> {
     /// Describes the nodes and the limits of the undo, to follow the word "undo".
     pub fn description(&self) -> String {
-        let refusal = if self.line.is_some() { "" } else { "not possible " };
+        let way = match (&self.line, self.attributes.is_empty()) {
+            (Some(_), _) => "",
+            (None, true) => "not possible ",
+            (None, false) => "by hand ",
+        };
         let doubt = if self.certain { "" } else { " that may have the change" };
         let remark = if self.text.is_empty() { String::new() } else { format!(" ({})", self.text) };
-        format!("{refusal}on {}{doubt}{remark}", counted(self.nodes.len(), "node"))
+        format!("{way}on {}{doubt}{remark}", counted(self.nodes.len(), "node"))
     }
 }
 
@@ -29,22 +61,72 @@ impl UndoCommand<'_> {
 pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     let Some(StoredSpec::Known(spec)) = &view.definition.spec else { return Vec::new() };
     let mut groups = BTreeMap::<_, Vec<String>>::new();
+    let mut noted = BTreeSet::new();
     for (node, note, certain) in view.notes.undo_notes() {
-        if let ResultNote::Undo { arguments, keep, text, .. } = note {
-            let nodes = groups.entry((certain, arguments, keep, text)).or_default();
-            nodes.push(view.key(node).0.clone());
+        if let ResultNote::Undo { arguments, keep, text, .. } = note.clone() {
+            let undo = NodeUndo { certain, arguments, keep, text, attributes: Vec::new() };
+            groups.entry(undo).or_default().push(view.key(node).0.clone());
+            noted.insert(node);
         }
+    }
+    // A command's own note knows more than the values do.
+    for (node, changes) in view.attributes.by_node().filter(|(node, _)| !noted.contains(node)) {
+        let nodes = groups.entry(attribute_undo(spec, &changes)).or_default();
+        nodes.push(view.key(node).0.clone());
     }
     // The other seeds of a request without a saved cluster may belong to other clusters.
     let has_one_ring = spec.cluster.is_some() || spec.targets.seeds.len() == 1;
     let roles = view.definition.command.roles();
-    let commands = groups.into_iter().map(|((certain, arguments, keep, text), nodes)| {
+    let commands = groups.into_iter().map(|(undo, nodes)| {
+        let NodeUndo { certain, arguments, keep, text, attributes } = undo;
         let is_whole = has_one_ring && nodes.len() == view.definition.topology.nodes.len();
         let line = (!arguments.is_empty())
-            .then(|| spec.follow_up_line((arguments, keep), &nodes, is_whole, &roles.spellings));
-        UndoCommand { line, nodes, certain, text }
+            .then(|| spec.follow_up_line((&arguments, &keep), &nodes, is_whole, &roles.spellings));
+        UndoCommand { line, nodes, certain, text, attributes }
     });
     commands.collect()
+}
+
+/// Undoes the writes of one node with the job's own command, if one argument has given all their
+/// values and they all had one old value. Otherwise it lists the old values.
+fn attribute_undo<'a>(spec: &Spec, changes: &[&'a ChangedAttribute]) -> NodeUndo<'a> {
+    let attributes = Vec::from_iter(changes.iter().map(|change| OldAttribute {
+        bean: &change.write.bean,
+        attribute: &change.write.attribute,
+        before: change.before_text(),
+    }));
+    let certain = changes.iter().all(|change| change.is_certain());
+    let values = BTreeSet::from_iter(
+        changes.iter().map(|change| (change.before_text(), change.write.value_text())),
+    );
+    if let [(before, value)] = &Vec::from_iter(values)[..]
+        && !before.is_empty()
+        && let Some(name) = only_argument_with(spec, value)
+    {
+        return NodeUndo {
+            certain,
+            arguments: [(name.clone(), vec![before.clone()])].into(),
+            keep: spec.arguments.keys().cloned().collect(),
+            text: "runs the command again with the old value".into(),
+            attributes,
+        };
+    }
+    let shown = changes.iter().take(MAX_SHOWN_ATTRIBUTES);
+    let mut old = Vec::from_iter(
+        shown.map(|change| format!("{} was {}", change.write.scope_entry(), change.before)),
+    );
+    if changes.len() > old.len() {
+        old.push(format!("`--output json` has {} more", changes.len() - old.len()));
+    }
+    let text = format!("set the old values, or restart Cassandra: {}", old.join("; "));
+    NodeUndo { certain, text, attributes, ..NodeUndo::default() }
+}
+
+fn only_argument_with<'a>(spec: &'a Spec, value: &str) -> Option<&'a String> {
+    let has_value =
+        |given: &ArgumentValue| matches!(given, ArgumentValue::Texts(texts) if *texts == [value]);
+    let mut names = spec.arguments.iter().filter(|(_, given)| has_value(given));
+    names.next().filter(|_| names.next().is_none()).map(|(name, _)| name)
 }
 
 /// Returns the lines for the header of `show`. Each command has a line of its own.

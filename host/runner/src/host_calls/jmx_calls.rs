@@ -1,24 +1,27 @@
-//! The calls of `jmx` and `jmx-change`.
+//! The calls of `jmx`, `jmx-change` and `jmx-write`.
 //!
 //! A read needs no admission, and is repeated if the process dies before its answer is journalled.
 //! Errors are journalled too: a run that turned to nodetool after `jmx-unavailable` must do so
 //! again in a replay.
 //!
 //! A change is admitted like an action, and its intent is on disk before it is sent. The node keeps
-//! no result, so an intent without an answer is lost.
+//! no result, so an operation's intent without an answer is lost. The intent of a write has the
+//! attribute's old value, so a read can show that the write has arrived.
 use super::{action_admission::AdmissionControl, call_error, peer_calls::PeerCalls};
 use quorate_contract::JMX_UNAVAILABLE;
-use quorate_journal::{CallAnswer, CallRequest};
+use quorate_journal::{AttributeWrite, CallAnswer, CallRequest, ReadBack};
 use quorate_ports::{
     AttributeResult, BeanError, CallError, ClusterErrorKind, Invoked, Jmx, JmxAnswer, JmxCall,
     JmxError, JmxOperation, JmxRequest, NodeHost,
 };
+use serde_json::Value;
 use std::time::Duration;
 
 /// The time limit of a read that sets none.
 const DEFAULT_TIMEOUT_MS: u64 = 60_000;
 /// After this time, a read no longer shows whose repairs would be ended.
 const MAX_READ_AGE_MS: u64 = 60_000;
+const INTERRUPTED: &str = "quorate was interrupted";
 
 /// Makes a call, and journals its result.
 pub(super) async fn run(
@@ -30,7 +33,7 @@ pub(super) async fn run(
         // An error says that the job has ended, which is no answer to journal.
         admission.ensure_admitted(None).await?;
     }
-    let result = send(peers, &call).await;
+    let result = send(peers, &call, None).await;
     journal(peers, call, result).await
 }
 
@@ -38,9 +41,15 @@ pub(super) async fn run(
 pub(super) async fn close_interrupted(
     peers: &PeerCalls,
     call: JmxCall,
+    intent: &CallAnswer,
 ) -> Result<JmxAnswer, CallError> {
-    let error = lost(&call, "quorate was interrupted");
-    journal(peers, call, Err(error)).await
+    let mut result = Err(lost(&call, INTERRUPTED));
+    if let CallAnswer::WriteIntent(before) = intent
+        && let Ok(before) = serde_json::from_str(before)
+    {
+        result = send(peers, &call, Some(before)).await.or(result);
+    }
+    journal(peers, call, result).await
 }
 
 fn lost(call: &JmxCall, why: &str) -> CallError {
@@ -56,7 +65,12 @@ async fn journal(
     result
 }
 
-async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError> {
+/// With the old value of an `interrupted` write, it only reads the attribute back.
+async fn send(
+    peers: &PeerCalls,
+    call: &JmxCall,
+    interrupted: Option<Value>,
+) -> Result<JmxAnswer, CallError> {
     let access = &peers.access;
     let jmx = access.cluster.jmx().filter(|_| !access.is_local).ok_or_else(|| {
         let why = "this job does not read nodes over JMX (see --jmx and `quorate doctor`)";
@@ -71,7 +85,7 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
         return Err(call_error("refused", why.into()));
     }
     let is_change = call.request.is_change();
-    if is_change {
+    if is_change && call.request.write().is_none() {
         peers.journal(CallRequest::JmxIntent(call.clone()), CallAnswer::JmxIntent).await?;
         access.state.note_change();
     }
@@ -82,6 +96,13 @@ async fn send(peers: &PeerCalls, call: &JmxCall) -> Result<JmxAnswer, CallError>
         match &call.request {
             JmxRequest::Read(attributes) => read(jmx, &host, attributes).await,
             JmxRequest::Invoke(operation) => invoke(jmx, &host, operation, call).await,
+            JmxRequest::Set(write) => {
+                let attempt = WriteAttempt { jmx, host: &host, write, call };
+                match interrupted {
+                    Some(before) => attempt.read_back(before, Some(INTERRUPTED)).await,
+                    None => attempt.run(peers).await,
+                }
+            }
             JmxRequest::Names { pattern, within } => {
                 names(jmx, &host, pattern, within.as_deref()).await
             }
@@ -115,6 +136,66 @@ async fn invoke(
             Invoked::Failed(error) => (bean_code(&error), error.to_string()),
         };
     Err(call_error(code, format!("the JMX operation {} failed: {why}", operation.name())))
+}
+
+/// One write on its node.
+struct WriteAttempt<'a> {
+    jmx: &'a dyn Jmx,
+    host: &'a NodeHost,
+    write: &'a AttributeWrite,
+    call: &'a JmxCall,
+}
+
+impl WriteAttempt<'_> {
+    async fn run(&self, peers: &PeerCalls) -> Result<JmxAnswer, CallError> {
+        let before = self.current_value().await?;
+        self.write.check_replaces(&before).map_err(|why| self.error("invalid", why))?;
+        let intent = CallAnswer::WriteIntent(before.to_string());
+        peers.journal(CallRequest::JmxIntent(self.call.clone()), intent).await?;
+        peers.access.state.note_change();
+        let sent = self.jmx.set_attribute(self.host, self.write).await;
+        match sent.map_err(|error| node_error(self.host, error))? {
+            Invoked::Returned(_) => self.read_back(before, None).await,
+            Invoked::Lost(why) => self.read_back(before, Some(&why)).await,
+            Invoked::Failed(BeanError::MissingAttribute) => {
+                Err(self.error("no-attribute", "it can only be read"))
+            }
+            Invoked::Failed(error) => Err(self.error(bean_code(&error), error)),
+        }
+    }
+
+    /// `silence` is the reason why the write has had no answer, if it has had none.
+    async fn read_back(
+        &self,
+        before: Value,
+        silence: Option<&str>,
+    ) -> Result<JmxAnswer, CallError> {
+        let after = self.current_value().await.map_err(|error| match silence {
+            Some(why) => lost(self.call, why),
+            None => CallError::Lost(format!("cannot read back `{}`: {error}", self.call)),
+        })?;
+        match (self.write.judge(&before, &after), silence) {
+            (ReadBack::Applied, _) | (ReadBack::SameText, None) => {
+                Ok(JmxAnswer::Written { before: before.to_string(), after: after.to_string() })
+            }
+            (ReadBack::SameText | ReadBack::Unchanged, Some(why)) => Err(lost(self.call, why)),
+            (ReadBack::Unchanged, None) => {
+                Err(self.error("not-applied", format!("Cassandra still shows {after}")))
+            }
+        }
+    }
+
+    async fn current_value(&self) -> Result<Value, CallError> {
+        let asked = [(self.write.bean.clone(), self.write.attribute.clone())];
+        let values = self.jmx.read_attributes(self.host, &asked).await;
+        let value = values.map_err(|error| node_error(self.host, error))?.pop();
+        let value = value.ok_or_else(|| self.error("jmx", "the node left it out of its answer"))?;
+        value.map_err(|error| self.error(bean_code(&error), error))
+    }
+
+    fn error(&self, code: &str, why: impl std::fmt::Display) -> CallError {
+        call_error(code, format!("cannot set {}: {why}", self.write.scope_entry()))
+    }
 }
 
 async fn read(

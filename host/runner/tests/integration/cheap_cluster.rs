@@ -22,6 +22,8 @@ pub(crate) struct CheapCluster {
     pub(crate) strict_reads: Mutex<Vec<String>>,
     /// The node and the attribute or operation of each call of a bean.
     pub(crate) bean_reads: Mutex<Vec<String>>,
+    /// The value of the attributes `Size` and `Ignored`. Only a write of `Size` changes it.
+    pub(crate) size: Mutex<Value>,
     /// The keys of the nodes whose nodetool reaches another Cassandra.
     pub(crate) wrong_nodetools: Mutex<BTreeSet<String>>,
 }
@@ -34,6 +36,7 @@ impl CheapCluster {
             expected: Mutex::default(),
             strict_reads: Mutex::default(),
             bean_reads: Mutex::default(),
+            size: Mutex::new(json!(1)),
             wrong_nodetools: Mutex::default(),
         });
         env.deps.cluster = cluster.clone();
@@ -117,6 +120,7 @@ impl Jmx for CheapCluster {
                 self.bean_reads.lock().unwrap().push(format!("{} {name}", node.key.0));
                 values.push(match name.as_str() {
                     "InputArguments" => Ok(json!(["-Da.password=hunter2"])),
+                    "Size" | "Ignored" => Ok(self.size.lock().unwrap().clone()),
                     "Frozen" => std::future::pending().await,
                     _ => Err(BeanError::Failed("NullPointerException".into())),
                 });
@@ -137,6 +141,18 @@ impl Jmx for CheapCluster {
                 None => Ok(Invoked::Returned(Value::Null)),
             }
         })
+    }
+
+    fn set_attribute<'a>(
+        &'a self,
+        _: &'a NodeHost,
+        write: &'a quorate_ports::AttributeWrite,
+    ) -> JmxFuture<'a, Invoked> {
+        self.bean_reads.lock().unwrap().push(format!("set {}", write.attribute));
+        if write.attribute == "Size" {
+            *self.size.lock().unwrap() = write.value();
+        }
+        Box::pin(async { Ok(Invoked::Returned(Value::Null)) })
     }
 
     fn bean_names<'a>(

@@ -5,7 +5,9 @@ use crate::{
     fake::{RunnerEnv, command},
 };
 use quorate_journal::encode;
-use quorate_ports::{CallError, JmxAnswer, JmxCall, JmxOperation, JmxRequest, Outcome};
+use quorate_ports::{
+    AttributeWrite, CallError, JmxAnswer, JmxCall, JmxOperation, JmxRequest, Outcome,
+};
 use quorate_schedule::{JobEnd, Policy};
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -133,4 +135,57 @@ async fn operation_past_its_time_limit_is_lost() {
     CheapCluster::install(&mut env);
     assert_ne!(env.drive().await.unwrap(), Some(JobEnd::Completed));
     assert!(answers.lock().unwrap()[0]["Err"]["lost"].is_string());
+}
+
+fn set(attribute: &str, json: &str) -> JmxRequest {
+    let bean = "org.apache.cassandra.db:k=a".into();
+    JmxRequest::Set(AttributeWrite { bean, attribute: attribute.into(), json: json.into() })
+}
+
+fn write_count(cluster: &CheapCluster) -> usize {
+    cluster.bean_reads.lock().unwrap().iter().filter(|call| call.starts_with("set ")).count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_write_is_read_back_and_never_sent_again() {
+    let (mut env, answers) = job(set("Size", "2"));
+    let cluster = CheapCluster::install(&mut env);
+    env.drive().await.unwrap();
+    let written = json!({"Ok": {"written": {"before": "1", "after": "2"}}});
+    assert_eq!(replayed_answer(&mut env, &answers).await, written);
+
+    crash_after(&mut env, "write-intent");
+    assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
+    assert_eq!(answers.lock().unwrap().pop(), Some(written));
+
+    // This time, the crash came before the write had left.
+    crash_after(&mut env, "write-intent");
+    *cluster.size.lock().unwrap() = json!(1);
+    assert_ne!(env.drive().await, Ok(Some(JobEnd::Completed)));
+    assert!(answers.lock().unwrap().pop().unwrap()["Err"]["lost"].is_string());
+    assert_eq!(write_count(&cluster), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn write_needs_a_readable_attribute_and_an_effect() {
+    for (request, code, writes) in [
+        (set("Ignored", "2"), "not-applied", 1),
+        (set("Size", r#""2""#), "invalid", 0),
+        (set("Broken", "2"), "jmx", 0),
+    ] {
+        let (mut env, answers) = job(request);
+        let cluster = CheapCluster::install(&mut env);
+        env.drive().await.unwrap();
+        assert_eq!(answers.lock().unwrap()[0]["Err"]["other"]["code"], code);
+        assert_eq!(write_count(&cluster), writes, "{code}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn write_is_not_sent_before_its_old_value_is_journalled() {
+    let (mut env, _) = job(set("Size", "2"));
+    let cluster = CheapCluster::install(&mut env);
+    *env.store.faults.deposed.lock().unwrap() = Some("write-intent");
+    assert!(env.drive().await.is_err());
+    assert_eq!(write_count(&cluster), 0);
 }

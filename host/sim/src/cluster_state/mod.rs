@@ -155,6 +155,7 @@ impl ClusterState {
                     started_empty: false,
                     pending_compactions: 0,
                     compaction_throughput: None,
+                    compaction_options: BTreeMap::new(),
                     background: BackgroundWork::default(),
                     heartbeat,
                     misreported: BTreeMap::new(),
@@ -440,6 +441,7 @@ impl ClusterState {
         state.generation = (self.epoch_s + at.as_secs()).max(state.generation + 1);
         state.launched = at;
         (state.binary_disabled, state.handoff, state.compaction_throughput) = (false, None, None);
+        state.compaction_options.clear();
         (state.ring.failed, state.ring.has_empty_plan) = (false, false);
         state.ring.has_ever_failed = false;
         state.started_empty = state.data_is_missing;

@@ -63,6 +63,8 @@ pub(crate) struct NodeState {
     pub(crate) pending_compactions: usize,
     /// The value of `setcompactionthroughput`, until the process ends.
     pub(crate) compaction_throughput: Option<u64>,
+    /// The compaction options that were set over JMX, by the table's bean, until the process ends.
+    pub(crate) compaction_options: BTreeMap<String, String>,
     pub(crate) background: BackgroundWork,
     pub(crate) heartbeat: HeartbeatCounter,
     /// The nodes that this node's `nodetool status` shows as up or down, whatever is true.

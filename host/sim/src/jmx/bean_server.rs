@@ -9,7 +9,7 @@ use crate::nodetool::{CallContext, NodetoolFault};
 use crate::sim_spec::SimRelease;
 
 pub(super) const STORAGE: &str = "org.apache.cassandra.db:type=StorageService";
-const PROXY: &str = "org.apache.cassandra.db:type=StorageProxy";
+pub(super) const PROXY: &str = "org.apache.cassandra.db:type=StorageProxy";
 const SNITCH: &str = "org.apache.cassandra.db:type=EndpointSnitchInfo";
 const LOCATION: &str = "org.apache.cassandra.db:type=LocationInfo";
 const GOSSIPER: &str = "org.apache.cassandra.net:type=Gossiper";
@@ -37,6 +37,7 @@ fn equivalent_command(bean: &str, member: &str) -> Option<&'static str> {
         (STORAGE | SNITCH | LOCATION, _) => return None,
         _ if bean.contains("type=ThreadPools") => "tpstats",
         _ if bean.contains("type=Compaction") => "compactionstats",
+        _ if bean.contains("type=Tables,") => return None,
         _ if bean.contains("keyspace=") => "tablestats",
         _ => return None,
     })
@@ -112,7 +113,10 @@ impl BeanServer<'_> {
         }
         let mut beans = metric_beans::of_jvm(&self.call);
         if self.has_registered() {
-            let scope = pattern.split([':', ',']).find_map(|key| key.strip_prefix("scope="));
+            let scope = pattern.split([':', ',']).find_map(|key| {
+                key.strip_prefix("scope=")
+                    .or(key.strip_prefix("table=").filter(|_| pattern.contains("type=Tables")))
+            });
             let scope = scope.filter(|name| !name.contains(['*', '?']));
             beans.extend(metric_beans::of_cassandra(&self.call, scope));
         }
@@ -165,6 +169,11 @@ impl BeanServer<'_> {
                 }
                 groups(call.schema_versions())
             }
+            (PROXY, "HintedHandoffEnabled") => Java::Bool(
+                call.state()
+                    .handoff
+                    .unwrap_or_else(|| call.setting("hinted_handoff_enabled") != "false"),
+            ),
             (SNITCH | LOCATION, "Datacenter") => Java::text(&call.member().dc),
             (SNITCH | LOCATION, "Rack") => Java::text(&call.member().rack),
             (SNITCH, "SnitchName") => {

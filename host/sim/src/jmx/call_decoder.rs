@@ -1,5 +1,5 @@
 //! Reads a client's RMI messages. The decoder keeps only the strings of each argument, and its
-//! booleans as strings. Back references are not supported.
+//! booleans and integers as strings. Back references are not supported.
 
 const MAGIC: &[u8] = b"\xac\xed\x00\x05";
 const MAX_DEPTH: usize = 16;
@@ -30,6 +30,11 @@ pub(super) enum Method {
     NewClient(Vec<String>),
     Close,
     Read(BeanRead),
+    Write {
+        bean: String,
+        name: String,
+        value: String,
+    },
 }
 
 pub(super) enum BeanRead {
@@ -108,6 +113,11 @@ impl<'a> Decoder<'a> {
                 let (bean, name) = (bean.concat(), name.concat());
                 Method::Read(BeanRead::Operation { bean, name, arguments })
             }
+            0x5d84_5744_730a_fe0c => {
+                let [bean, attribute, _subject] = self.arguments()?;
+                let [name, value] = attribute.try_into().map_err(|_| DecodeError::Unsupported)?;
+                Method::Write { bean: bean.concat(), name, value }
+            }
             _ => return Err(DecodeError::Unsupported),
         };
         Ok(Message::Call { object, method })
@@ -158,6 +168,16 @@ impl<'a> Decoder<'a> {
             b"java.lang.Boolean" => {
                 self.number(1).map(|flag| self.strings.push((flag != 0).to_string()))
             }
+            b"java.lang.Integer" => {
+                self.number(4).map(|number| self.strings.push((number as i32).to_string()))
+            }
+            b"java.lang.Long" => {
+                self.number(8).map(|number| self.strings.push((number as i64).to_string()))
+            }
+            b"java.lang.Double" => {
+                self.number(8).map(|bits| self.strings.push(f64::from_bits(bits).to_string()))
+            }
+            b"javax.management.Attribute" => self.value(depth).and_then(|()| self.value(depth)),
             b"java.util.HashSet" => {
                 self.expect(b"\x77\x0c")?;
                 self.take(8)?;

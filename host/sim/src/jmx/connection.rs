@@ -10,9 +10,9 @@ use super::bean_server::{BeanServer, equivalent_commands};
 use super::call_decoder::{BeanRead, DecodeError, Message, Method, decode};
 use super::java_classes::{NO_SUCH_OBJECT, RUNTIME_EXCEPTION, SECURITY, SERVER_STUB, SESSION_STUB};
 use super::java_value::{Answer, Exception, Java};
-use super::operations;
 use super::port_state::JmxPort;
 use super::reply_encoder::write_reply;
+use super::{operations, setters};
 use crate::nodetool::{CallContext, NodetoolFault, login_refusal, wait_for_schema_answers};
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
@@ -103,6 +103,15 @@ impl JmxConnection {
             Method::Close if self.with_port(|port| port.close_session(object)) => Ok(Java::Void),
             Method::Read(read) if self.with_port(|port| port.use_session(object)) => {
                 self.read(&read, fault).await
+            }
+            Method::Write { bean, name, value }
+                if self.with_port(|port| port.use_session(object)) =>
+            {
+                let read = BeanRead::Attribute { bean: bean.clone(), name: name.clone() };
+                match self.read(&read, fault).await {
+                    Ok(_) => setters::set(&self.world, self.node, &bean, &name, &value).await,
+                    missing => missing,
+                }
             }
             _ => return None,
         })

@@ -1,5 +1,6 @@
 //! Some of Cassandra's metrics and of the JVM's beans, with the figures that nodetool prints.
 use super::java_value::Java;
+use super::{operations::TABLE_PREFIX, setters::USUAL_COMPACTION};
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
 use crate::stored_rows::{live_bytes, live_sstable_count};
@@ -106,7 +107,8 @@ pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<B
     );
     let wanted =
         on_disk.chain(in_schema).chain([("system", "paxos")]).filter(|(_, name)| is_wanted(name));
-    for (keyspace, name) in BTreeSet::from_iter(wanted) {
+    let tables = BTreeSet::from_iter(wanted);
+    for &(keyspace, name) in &tables {
         let count = live_sstable_count(disk, &schema, keyspace, name);
         add(&format!("Table,keyspace={keyspace},scope={name}"), "LiveSSTableCount", gauge(count));
     }
@@ -123,6 +125,15 @@ pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<B
         }
         let group = format!("Keyspace,keyspace={keyspace}");
         add(&group, "LiveDiskSpaceUsed", vec![("Value", Java::Long(bytes))]);
+    }
+    for (keyspace, name) in tables {
+        let bean = format!("{TABLE_PREFIX}{keyspace},table={name}");
+        let options = state.compaction_options.get(&bean).map_or(USUAL_COMPACTION, String::as_str);
+        let attributes = vec![
+            ("CompactionParametersJson", Java::text(options)),
+            ("TableName", Java::text(name)),
+        ];
+        beans.push((bean, attributes));
     }
     for keyspace in keyspaces() {
         for index in schema.indexes(keyspace) {

@@ -11,6 +11,7 @@ mod object_names;
 mod operations;
 mod port_state;
 mod reply_encoder;
+mod setters;
 mod storage_service;
 mod stream_manager;
 mod test_controls;

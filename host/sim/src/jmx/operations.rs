@@ -11,7 +11,7 @@ use crate::sim_spec::SimRelease;
 use crate::sstableloader;
 
 const REPAIRS: &str = "org.apache.cassandra.db:type=RepairService";
-const TABLE_PREFIX: &str = "org.apache.cassandra.db:type=Tables,keyspace=";
+pub(super) const TABLE_PREFIX: &str = "org.apache.cassandra.db:type=Tables,keyspace=";
 
 /// Returns `None` for any other operation, and for one that the node's release lacks.
 pub(super) async fn invoke(
@@ -45,7 +45,7 @@ pub(super) async fn invoke(
 }
 
 /// Counts a call under this name, and applies its hold and its refusal.
-async fn begin(world: &World, node: usize, name: &'static str) -> Result<(), Exception> {
+pub(super) async fn begin(world: &World, node: usize, name: &'static str) -> Result<(), Exception> {
     let fault = world.with_access(node, |access| {
         *access.jmx.reads.entry(name).or_default() += 1;
         access.fault.clone()

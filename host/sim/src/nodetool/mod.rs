@@ -312,7 +312,7 @@ pub(crate) async fn run(world: &World, node: usize, argv: &[String]) -> ToolRepl
 
 impl CallContext<'_> {
     /// Returns a setting of the running process; empty if it has none.
-    fn setting(&self, key: &str) -> String {
+    pub(crate) fn setting(&self, key: &str) -> String {
         let disk = self.world.disks.get(self.node);
         let mut settings = disk.map(|disk| disk.loaded_settings()).unwrap_or_default();
         add_renamed(&mut settings, self.version());

@@ -44,15 +44,15 @@ mod tests {
         let Bundle { commands, scripts, strategies, script_runner, .. } = bundle();
         assert_eq!(
             names(commands).join(" "),
-            "add-dc advise assassinate backup backups configure create delete drift flatten grow \
-             list-snapshots metric move-dc no-slowdown node-start node-stop nodetool reboot \
+            "add-dc advise assassinate backup backups change-compaction configure create delete \
+             drift flatten grow list-snapshots metric move-dc no-slowdown node-start node-stop nodetool reboot \
              remove-dc \
              remove-node repair replace replication restart restore restore-cluster restore-node \
              run scrub seeds shrink tables tls upgrade"
         );
         assert_eq!(
             names(scripts).join(" "),
-            "change-compaction cleanup clear-snapshots compact flush snapshot status upgradesstables"
+            "cleanup clear-snapshots compact flush snapshot status upgradesstables"
         );
         assert_eq!(names(strategies), ["canary", "longest-first", "rack"]);
         for component in commands.iter().chain(strategies).chain([script_runner]) {

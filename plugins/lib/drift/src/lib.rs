@@ -15,6 +15,7 @@ mod jvm_options;
 mod location;
 mod option_changes;
 mod reverted;
+mod saving;
 mod setting;
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ mod yaml_settings;
 pub use change::Change;
 pub use configuration::{Configuration, Gap, Part};
 pub use reverted::describe_reverted;
+pub use saving::{RunningSettings, is_savable};
 pub use setting::{Setting, Value};
 pub use verification::Verification;
 pub use yaml_settings::is_readable;

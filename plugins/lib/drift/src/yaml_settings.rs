@@ -122,6 +122,28 @@ fn rows_of(key: &str) -> Vec<String> {
     }
 }
 
+/// Reads these rows of `system_views.settings` from the current node.
+pub(crate) fn query_rows<'a>(
+    host: &impl Cql,
+    names: impl Iterator<Item = &'a str>,
+) -> Result<RunningValues, CallError> {
+    let names = Vec::from_iter(names.map(quote_string)).join(", ");
+    if names.is_empty() {
+        return Ok(RunningValues::new());
+    }
+    let options = CqlOptions {
+        consistency: Some("ONE".into()),
+        timeout_ms: Some(QUERY_TIMEOUT_MS),
+        ..CqlOptions::default()
+    };
+    let query = format!("SELECT name, value FROM system_views.settings WHERE name IN ({names})");
+    let rows = host.query(&query, &options)?.rows;
+    let pairs = rows.iter().filter_map(|row| {
+        Some((row.first()?.as_str()?.to_owned(), row.get(1)?.as_str().map(str::to_owned)))
+    });
+    Ok(pairs.collect())
+}
+
 pub(crate) fn preferred_name(key: &str, line: Line) -> &str {
     if line < Line(4, 1) || !looks_old(key) {
         return key;
@@ -188,23 +210,7 @@ impl YamlSettings {
 
     /// Reads the running values of these settings from the current node.
     pub(crate) fn query(&self, host: &impl Cql) -> Result<RunningValues, CallError> {
-        let names = self.entries.values().flat_map(|entry| &entry.rows);
-        let names = Vec::from_iter(names.map(|name| quote_string(name))).join(", ");
-        if names.is_empty() {
-            return Ok(RunningValues::new());
-        }
-        let options = CqlOptions {
-            consistency: Some("ONE".into()),
-            timeout_ms: Some(QUERY_TIMEOUT_MS),
-            ..CqlOptions::default()
-        };
-        let query =
-            format!("SELECT name, value FROM system_views.settings WHERE name IN ({names})");
-        let rows = host.query(&query, &options)?.rows;
-        let pairs = rows.iter().filter_map(|row| {
-            Some((row.first()?.as_str()?.to_owned(), row.get(1)?.as_str().map(str::to_owned)))
-        });
-        Ok(pairs.collect())
+        query_rows(host, self.entries.values().flat_map(|entry| &entry.rows).map(String::as_str))
     }
 
     /// Pairs each setting with its running value.

@@ -86,6 +86,8 @@ impl Head {
             writable_directories: Vec::new(),
             beans: Vec::new(),
             jmx_operations: Vec::new(),
+            writable_attributes: Vec::new(),
+            saved_settings: Vec::new(),
         };
         let mut arguments = Vec::new();
         let (mut stated, mut nodetool) = (None, None);

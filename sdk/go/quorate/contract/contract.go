@@ -890,7 +890,8 @@ type Manifest struct {
 	// roles of the arguments, and infers all roles from names.
 	Roles []CommandRole `json:"roles,omitzero"`
 
-	// The keys of cassandra.yaml that `settings-save` may save.
+	// The keys of cassandra.yaml whose running values `settings-save` may save. A key also
+	// covers its older and newer names.
 	SavedSettings []string `json:"saved-settings,omitzero"`
 
 	// The keys of cassandra.yaml that `settings-change` may edit. A key also covers its
@@ -1653,12 +1654,12 @@ type WaitResult struct {
 	Node NodeFacts `json:"node"`
 }
 
-// An attribute that a command may set.
+// An attribute that a command may set through `jmx-write`.
 type WritableAttribute struct {
-	// The name of an MBean, or a pattern.
+	// The name or pattern of beans in one of Cassandra's own domains.
 	Bean string `json:"bean"`
 
-	// The attribute's name.
+	// The attribute's name, without wildcards.
 	Attribute string `json:"attribute"`
 }
 

@@ -1,12 +1,12 @@
 //! The building blocks of the real host.
 use super::{
     Real,
-    bindings::quorate::plugin::{service, settings, settings_change, types::Error},
+    bindings::quorate::plugin::{service, settings, settings_change, settings_save, types::Error},
     call_error,
 };
 use crate::{
     CallError, CassandraPaths, Failure, ServiceControl, ServiceStep, SettingValue, Settings,
-    SettingsChange,
+    SettingsChange, SettingsSave,
 };
 
 /// Keeps the message as it is, because it already quotes the last output.
@@ -60,5 +60,15 @@ impl SettingsChange for Real {
             value: value.map(Into::into),
         });
         settings_change::edit(&Vec::from_iter(edits)).map_err(failure)
+    }
+}
+
+impl SettingsSave for Real {
+    fn save_settings(&self, settings: &[(&str, &str)]) -> Result<bool, Failure> {
+        let settings = settings.iter().map(|&(key, value)| settings_save::RunningSetting {
+            key: key.into(),
+            value: value.into(),
+        });
+        settings_save::save(&Vec::from_iter(settings)).map_err(failure)
     }
 }

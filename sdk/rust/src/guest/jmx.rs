@@ -1,10 +1,43 @@
-//! The real host's side of [`Jmx`] and [`JmxChange`].
+//! The real host's side of [`Jmx`], [`JmxChange`] and [`JmxWrite`].
 use super::{
     Real, asked,
-    bindings::quorate::plugin::{jmx, jmx_change},
+    bindings::quorate::plugin::{jmx, jmx_change, jmx_write},
     call_error, read,
 };
-use crate::{AttributeValue, BeanValue, CallError, Jmx, JmxChange, JmxOperation, JmxOptions};
+use crate::{
+    AttributeChange, AttributeValue, BeanValue, CallError, Jmx, JmxChange, JmxOperation,
+    JmxOptions, JmxWrite, SimpleValue,
+};
+
+impl JmxWrite for Real {
+    fn set_attribute(
+        &self,
+        bean: &str,
+        attribute: &str,
+        value: impl Into<SimpleValue>,
+    ) -> Result<AttributeChange, CallError> {
+        let value = match value.into() {
+            SimpleValue::Text(text) => jmx_write::AttributeValue::Text(text),
+            SimpleValue::Boolean(flag) => jmx_write::AttributeValue::Boolean(flag),
+            SimpleValue::Integer(number) => jmx_write::AttributeValue::Integer(number),
+            SimpleValue::Number(number) => jmx_write::AttributeValue::Number(number),
+        };
+        let change = jmx_write::set(bean, attribute, &value).map_err(call_error)?;
+        Ok(AttributeChange {
+            before: simple_value(change.before),
+            after: simple_value(change.after),
+        })
+    }
+}
+
+fn simple_value(value: jmx_write::AttributeValue) -> SimpleValue {
+    match value {
+        jmx_write::AttributeValue::Text(text) => SimpleValue::Text(text),
+        jmx_write::AttributeValue::Boolean(flag) => SimpleValue::Boolean(flag),
+        jmx_write::AttributeValue::Integer(number) => SimpleValue::Integer(number),
+        jmx_write::AttributeValue::Number(number) => SimpleValue::Number(number),
+    }
+}
 
 impl JmxChange for Real {
     fn invoke(

@@ -2,6 +2,7 @@
 use super::{Reply, Scripted};
 use crate::{
     CassandraPaths, Failure, ServiceControl, ServiceStep, SettingValue, Settings, SettingsChange,
+    SettingsSave,
 };
 use serde_json::json;
 
@@ -44,14 +45,26 @@ impl Settings for Scripted {
     }
 }
 
-/// The call is `settings edit KEY=VALUE REMOVED_KEY`. It is answered with a JSON boolean.
+/// The call is `settings-change edit KEY=VALUE REMOVED_KEY`, which a script may also spell
+/// `settings edit`. It is answered with a JSON boolean.
 impl SettingsChange for Scripted {
     fn edit_settings(&self, edits: &[(&str, Option<&str>)]) -> Result<bool, Failure> {
         let words = edits.iter().map(|(key, value)| match value {
             Some(value) => format!(" {key}={value}"),
             None => format!(" {key}"),
         });
-        Ok(self.document(&format!("settings edit{}", String::from_iter(words)))?)
+        let words = String::from_iter(words);
+        let older = format!("settings edit{words}");
+        let is_older = self.0.borrow().script.front().is_some_and(|(next, _)| *next == older);
+        Ok(self.document(&if is_older { older } else { format!("settings-change edit{words}") })?)
+    }
+}
+
+/// The call is `settings-save save KEY=VALUE KEY=VALUE`. It is answered with a JSON boolean.
+impl SettingsSave for Scripted {
+    fn save_settings(&self, settings: &[(&str, &str)]) -> Result<bool, Failure> {
+        let words = settings.iter().map(|(key, value)| format!(" {key}={value}"));
+        Ok(self.document(&format!("settings-save save{}", String::from_iter(words)))?)
     }
 }
 
@@ -67,11 +80,15 @@ mod tests {
             ("settings paths", cassandra_paths(&CassandraPaths::default())),
             ("settings read a b.c", setting_values(&values)),
             ("settings edit a=1 b", Reply::Json(true.into())),
+            ("settings-change edit a=2", Reply::Json(false.into())),
+            ("settings-save save a=3 b=on", Reply::Json(true.into())),
             ("service start", exit(1, "no unit")),
         ]);
         assert_eq!(host.cassandra_paths(), Ok(CassandraPaths::default()));
         assert_eq!(host.read_settings(&["a", "b.c"]).unwrap(), values);
         assert_eq!(host.edit_settings(&[("a", Some("1")), ("b", None)]), Ok(true));
+        assert_eq!(host.edit_settings(&[("a", Some("2"))]), Ok(false));
+        assert_eq!(host.save_settings(&[("a", "3"), ("b", "on")]), Ok(true));
         assert_eq!(host.node("DN").start_cassandra().unwrap_err().code, "exit");
     }
 }

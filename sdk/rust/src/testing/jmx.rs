@@ -1,6 +1,9 @@
-//! The scripted host's side of [`Jmx`] and [`JmxChange`].
+//! The scripted host's side of [`Jmx`], [`JmxChange`] and [`JmxWrite`].
 use super::{Reply, Scripted};
-use crate::{AttributeValue, CallError, JMX_UNAVAILABLE, Jmx, JmxChange, JmxOperation, JmxOptions};
+use crate::{
+    AttributeChange, AttributeValue, CallError, JMX_UNAVAILABLE, Jmx, JmxChange, JmxOperation,
+    JmxOptions, JmxWrite, SimpleValue,
+};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -12,6 +15,11 @@ pub fn attribute_values(values: &[Result<Value, &str>]) -> Reply {
 /// Returns the reply to `jmx names`.
 pub fn bean_names(names: &[&str]) -> Reply {
     Reply::Json(json!(names))
+}
+
+/// Returns the reply to `jmx set BEAN ATTRIBUTE VALUE`.
+pub fn attribute_change(before: impl Into<SimpleValue>, after: impl Into<SimpleValue>) -> Reply {
+    Reply::Json(json!(AttributeChange { before: before.into(), after: after.into() }))
 }
 
 impl Scripted {
@@ -55,10 +63,33 @@ impl JmxChange for Scripted {
     }
 }
 
+impl JmxWrite for Scripted {
+    fn set_attribute(
+        &self,
+        bean: &str,
+        attribute: &str,
+        value: impl Into<SimpleValue>,
+    ) -> Result<AttributeChange, CallError> {
+        let call = format!("jmx set {bean} {attribute} {}", value.into());
+        self.answer_jmx(&call, &JmxOptions::default())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{Host, testing::ok};
+
+    #[test]
+    fn set_is_one_call_with_plain_values() {
+        let host = Scripted::new([
+            ("jmx set d:k=a Name a b", attribute_change("x", "a b")),
+            ("jmx set d:k=a Ratio 1.0", attribute_change(0.5, 1.0)),
+        ]);
+        assert_eq!(host.set_attribute("d:k=a", "Name", "a b").unwrap().before, "x".into());
+        assert_eq!(host.set_attribute("d:k=a", "Ratio", 1.0).unwrap().after, 1.0.into());
+        assert_eq!(host.set_attribute("d:k=a", "Size", 1).unwrap_err().code, JMX_UNAVAILABLE);
+    }
 
     #[test]
     fn jmx_is_unavailable_unless_scripted_next() {

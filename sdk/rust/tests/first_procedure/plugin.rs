@@ -20,6 +20,7 @@ pub fn manifest() -> Manifest {
         lighter_stages: vec!["fetch".into()],
         gates: vec!["new-process".into()],
         programs: vec!["apt-get".into()],
+        roles: Some(Vec::new()),
         ..quorate_sdk::manifest("patch", "0.1.0", "Install a package, node by node", Impact::Down)
     }
 }

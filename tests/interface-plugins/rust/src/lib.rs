@@ -2,11 +2,12 @@
 use quorate_sdk::{
     Args, Argument, ArgumentKind, BackupChange, BackupReport, Backups, ChangeKind, Claim,
     ClusterChange, CommandHelp, Cql, CqlChange, CqlLogin, CqlOptions, Failure, Files, HelpGroup,
-    Host, Impact, Jmx, JmxChange, JmxOperation, JmxOptions, JobState, Machines, Manifest,
+    Host, Impact, Jmx, JmxChange, JmxOperation, JmxOptions, JmxWrite, JobState, Machines, Manifest,
     NODETOOL_CALL, NewMachine, Node, Outcome, PeerFiles, PeerScript, Permission, PlanContext,
     PlanDocument, RANDOM_PASSWORD, Remedy, RepairQuery, RepairedRanges, Repairs, Replicas, Results,
-    RingChange, Select, ServiceControl, ServiceStep, Settings, SettingsChange, Shell, Stage,
-    TokenSpan, Tunables, WriteOptions, argument, bean_property,
+    RingChange, Select, ServiceControl, ServiceStep, Settings, SettingsChange, SettingsSave, Shell,
+    SimpleValue, Stage, TokenSpan, Tunables, WritableAttribute, WriteOptions, argument,
+    bean_property,
     cql::{quote_name, quote_string},
 };
 use std::collections::BTreeMap;
@@ -33,6 +34,8 @@ pub fn manifest() -> Manifest {
         ],
         beans: vec!["d:*".into()],
         jmx_operations: vec!["count-repairs".into()],
+        writable_attributes: vec![WritableAttribute::new("org.apache.cassandra.db:*", "Value")],
+        saved_settings: vec!["concurrent_reads".into(), "concurrent_writes".into()],
         settings: vec!["concurrent_reads".into(), "concurrent_writes".into()],
         help: CommandHelp {
             group: Some(HelpGroup::Data),
@@ -79,6 +82,7 @@ pub fn run<
         + CqlChange
         + Jmx
         + JmxChange
+        + JmxWrite
         + Machines
         + Repairs
         + Replicas
@@ -86,6 +90,7 @@ pub fn run<
         + ServiceControl
         + Settings
         + SettingsChange
+        + SettingsSave
         + Shell
         + Tunables,
 >(
@@ -98,6 +103,16 @@ pub fn run<
         "jmx-change" => {
             let count = node.host().invoke(&JmxOperation::CountRepairs, &JmxOptions::default())?;
             return Ok(Outcome::done(count.to_string()));
+        }
+        "jmx-write" => return set_attributes(node.host()),
+        "settings-save" => {
+            let settings = [("concurrent_reads", "64"), ("concurrent_writes", "8")];
+            let has_changed = node.host().save_settings(&settings)?;
+            return Ok(if has_changed {
+                Outcome::done("saved")
+            } else {
+                Outcome::skipped("unchanged")
+            });
         }
         "machines" => return swap_machine(node.host()),
         "backups" => return report_backups(node.host()),
@@ -129,6 +144,15 @@ pub fn run<
     files.remove("/old", &old.facts.sha256.unwrap_or_default())?;
     let text = String::from_utf8_lossy(&old.bytes);
     Ok(Outcome::done(format!("{text} {} {} {}", new.size, new.mode, new.modified_ms)))
+}
+
+fn set_attributes(host: &impl JmxWrite) -> Result<Outcome, Failure> {
+    let mut changes = Vec::new();
+    for value in [SimpleValue::from("zä"), true.into(), i64::MIN.into(), (-0.5).into()] {
+        let change = host.set_attribute("org.apache.cassandra.db:k=a", "Value", value)?;
+        changes.push(format!("{}>{}", change.before, change.after));
+    }
+    Ok(Outcome::done(changes.join(" ")))
 }
 
 fn lock_role(cql: &(impl Cql + CqlChange), args: &Args) -> Result<Outcome, Failure> {

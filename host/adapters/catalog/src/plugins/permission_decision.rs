@@ -299,9 +299,10 @@ impl PolicyRule {
             );
             location.deny("programs", what)?;
         }
-        let unlisted = ["cql", "cql-change", "jmx-change", "machines", "nodetool-files"]
-            .into_iter()
-            .find(|it| request.capabilities.contains(*it));
+        let unlisted =
+            ["cql", "cql-change", "jmx-change", "jmx-write", "machines", "nodetool-files"]
+                .into_iter()
+                .find(|it| request.capabilities.contains(*it));
         if let Some(unlisted) = unlisted
             && self.programs.is_some()
             && self.capabilities.is_none()

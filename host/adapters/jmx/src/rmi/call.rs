@@ -14,6 +14,7 @@ pub(super) const GET_ATTRIBUTE: i64 = -1_089_783_104_982_388_203;
 pub(super) const GET_ATTRIBUTES: i64 = 6_285_293_806_596_348_999;
 pub(super) const QUERY_NAMES: i64 = 9_152_567_528_369_059_802;
 pub(super) const INVOKE: i64 = 1_434_350_937_885_235_744;
+const SET_ATTRIBUTE: i64 = 6_738_606_893_952_597_516;
 pub(super) const CLOSE: i64 = -4_742_752_445_160_157_748;
 // The registry is older: it takes the hash of its interface and the number of a method.
 pub(super) const REGISTRY: i64 = 4_905_912_898_345_647_071;
@@ -106,6 +107,18 @@ impl Call {
             .marshalled(arguments)
             .strings(&signature)
             .null();
+        call
+    }
+
+    pub(super) fn set_attribute(
+        connection: &ObjectId,
+        bean: &str,
+        name: &str,
+        value: Argument<'_>,
+    ) -> Self {
+        let mut call = Self::new(connection, SET_ATTRIBUTE);
+        call.message.object_name(bean).marshalled_attribute(name, value).null();
+        call.has_result = false;
         call
     }
 

@@ -34,6 +34,19 @@ impl Outcome {
         }
     }
 
+    /// Returns the Java class of the value.
+    pub(super) fn class(&self) -> Result<String, ReadError> {
+        self.value()?;
+        let class = match self {
+            Self::Returned { root: Item::Text(_), .. } => Some("java.lang.String"),
+            Self::Returned { graph, root, .. } => {
+                graph.object(*root).map(|object| graph.class_name(object))
+            }
+            Self::Thrown(_) | Self::Aborted => None,
+        };
+        class.map(String::from).ok_or(ReadError::Unreadable("it has no value"))
+    }
+
     /// Reads the result of `getAttributes`. `None` stands for an attribute that is not in it: the
     /// server omits those that fail, without a word.
     pub(crate) fn attributes(&self, names: &[&str]) -> Vec<Option<Reply>> {

@@ -11,7 +11,10 @@ use super::{
     request::{Reply, Request},
     stub::Stub,
 };
-use crate::{serial::Argument, value::JavaValue};
+use crate::{
+    serial::{Argument, ReadError},
+    value::JavaValue,
+};
 use parking_lot::{Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::{runtime::Handle, sync::Semaphore, time::timeout};
@@ -102,9 +105,35 @@ impl Session {
         arguments: &[Argument<'_>],
         limit: Duration,
     ) -> Result<SingleCall, SessionError> {
+        self.connect_for(Call::invoke(&self.connection.id, bean, name, arguments), limit).await
+    }
+
+    /// Like [`Self::prepare`], for the write of an attribute.
+    pub(crate) async fn prepare_write(
+        &self,
+        bean: &str,
+        name: &str,
+        value: Argument<'_>,
+        limit: Duration,
+    ) -> Result<SingleCall, SessionError> {
+        self.connect_for(Call::set_attribute(&self.connection.id, bean, name, value), limit).await
+    }
+
+    async fn connect_for(&self, call: Call, limit: Duration) -> Result<SingleCall, SessionError> {
         let channel = timeout(limit, self.endpoint.open_channel(self.connection.port, limit)).await;
-        let channel = channel.map_err(|_| SessionError::TimedOut)??;
-        Ok(SingleCall(channel, Call::invoke(&self.connection.id, bean, name, arguments)))
+        Ok(SingleCall(channel.map_err(|_| SessionError::TimedOut)??, call))
+    }
+
+    /// Reads an attribute, and returns the Java class of its value.
+    pub(crate) async fn class_of(
+        &self,
+        bean: &str,
+        name: &str,
+        limit: Duration,
+    ) -> Result<Result<String, ReadError>, SessionError> {
+        let outcomes = timeout(limit, self.call(&[Request::Attribute { bean, name }], limit)).await;
+        let outcomes = outcomes.map_err(|_| SessionError::TimedOut)??;
+        outcomes.first().map(Outcome::class).ok_or(SessionError::Closed)
     }
 
     /// Logs out, which frees a thread on the node. Without an open channel this does nothing, and

@@ -5,12 +5,21 @@ const OBJECT_NAME_VERSION: i64 = 1_081_892_073_854_801_359;
 const MARSHALLED_OBJECT_VERSION: i64 = 8_988_374_069_173_025_854;
 const BOOLEAN_VERSION: i64 = -3_665_804_199_014_368_530;
 const HASH_SET_VERSION: i64 = -5_024_744_406_713_321_676;
+const ATTRIBUTE_VERSION: i64 = 2_484_220_110_589_082_382;
+const INTEGER_VERSION: i64 = 1_360_826_667_806_852_920;
+const LONG_VERSION: i64 = 4_290_774_380_558_885_855;
+const FLOAT_VERSION: i64 = -2_671_257_302_660_747_028;
+const DOUBLE_VERSION: i64 = -9_172_774_392_245_257_468;
 
-/// An argument of an operation.
+/// An argument of an operation, or the new value of an attribute.
 #[derive(Clone, Copy)]
 pub(crate) enum Argument<'a> {
     Text(&'a str),
     Flag(bool),
+    Int(i32),
+    Long(i64),
+    Float(f32),
+    Double(f64),
     SetOfOne(&'a str),
 }
 
@@ -20,6 +29,10 @@ impl Argument<'_> {
         match self {
             Self::Text(_) => "java.lang.String",
             Self::Flag(_) => "boolean",
+            Self::Int(_) => "int",
+            Self::Long(_) => "long",
+            Self::Float(_) => "float",
+            Self::Double(_) => "double",
             Self::SetOfOne(_) => "java.util.Set",
         }
     }
@@ -68,6 +81,19 @@ impl Writer {
         for argument in arguments {
             inner.argument(*argument);
         }
+        self.marshalled_object(&inner)
+    }
+
+    /// Writes a `MarshalledObject` that holds an `Attribute`.
+    pub(crate) fn marshalled_attribute(&mut self, name: &str, value: Argument<'_>) -> &mut Self {
+        let mut inner = Self(Vec::with_capacity(256));
+        let fields = [("Ljava/lang/String;", "name"), ("Ljava/lang/Object;", "value")];
+        inner.raw(&tag::STREAM_HEADER).raw(&[tag::OBJECT]);
+        inner.class("javax.management.Attribute", ATTRIBUTE_VERSION, 0, &fields);
+        self.marshalled_object(inner.string(name).argument(value))
+    }
+
+    fn marshalled_object(&mut self, inner: &Self) -> &mut Self {
         let fields = [("I", "hash"), ("[B", "locBytes"), ("[B", "objBytes")];
         self.raw(&[tag::OBJECT]).class(
             "java.rmi.MarshalledObject",
@@ -81,10 +107,19 @@ impl Writer {
     fn argument(&mut self, argument: Argument<'_>) -> &mut Self {
         match argument {
             Argument::Text(text) => self.string(text),
-            Argument::Flag(flag) => self
-                .raw(&[tag::OBJECT])
-                .class("java.lang.Boolean", BOOLEAN_VERSION, 0, &[("Z", "value")])
-                .raw(&[flag.into()]),
+            Argument::Flag(flag) => self.boxed("Boolean", BOOLEAN_VERSION, "Z").raw(&[flag.into()]),
+            Argument::Int(number) => {
+                self.boxed("Integer", INTEGER_VERSION, "I").raw(&number.to_be_bytes())
+            }
+            Argument::Long(number) => {
+                self.boxed("Long", LONG_VERSION, "J").raw(&number.to_be_bytes())
+            }
+            Argument::Float(number) => {
+                self.boxed("Float", FLOAT_VERSION, "F").raw(&number.to_be_bytes())
+            }
+            Argument::Double(number) => {
+                self.boxed("Double", DOUBLE_VERSION, "D").raw(&number.to_be_bytes())
+            }
             Argument::SetOfOne(text) => {
                 self.raw(&[tag::OBJECT]);
                 self.class("java.util.HashSet", HASH_SET_VERSION, tag::HAS_WRITE_METHOD, &[]);
@@ -93,6 +128,12 @@ impl Writer {
                 self.raw(&[tag::BLOCK, 12]).raw(&header).string(text).raw(&[tag::END_BLOCK])
             }
         }
+    }
+
+    /// Starts a boxed primitive. Java lets a stream omit `Number`, a superclass without fields.
+    fn boxed(&mut self, class: &str, version: i64, type_code: &str) -> &mut Self {
+        let fields = [(type_code, "value")];
+        self.raw(&[tag::OBJECT]).class(&format!("java.lang.{class}"), version, 0, &fields)
     }
 
     /// Starts an array. Java does not check the version of an array's class.

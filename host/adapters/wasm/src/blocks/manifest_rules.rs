@@ -1,7 +1,7 @@
 //! The rules for the manifest of a command that imports a block.
 use super::{
     has_full_shell,
-    setting_calls::{MAX_KEYS, check_editable},
+    setting_calls::{MAX_KEYS, check_editable, check_savable},
     uses_paths,
 };
 use crate::import_capabilities::Capability;
@@ -34,6 +34,9 @@ pub(crate) fn complete(
     let has_full_shell = has_full_shell(&manifest, capabilities);
     for key in &manifest.settings {
         check_editable(key, has_full_shell).map_err(|why| format!("`settings`: {why}"))?;
+    }
+    for key in &manifest.saved_settings {
+        check_savable(key).map_err(|why| format!("`saved-settings`: {why}"))?;
     }
     Ok(manifest)
 }
@@ -129,6 +132,22 @@ mod tests {
                     assert!(with(key, value).unwrap_err().contains("only the operator"), "{key}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn only_plain_running_values_can_be_saved() {
+        let listing =
+            |key: &str| completed(json!({"saved-settings": [key]}), &[SettingsSave, Script]);
+        assert_eq!(
+            listing("concurrent_reads").unwrap().arguments[0].roles,
+            [ArgumentRole::ConfDir]
+        );
+        assert!(listing("audit_logging_options.enabled").is_ok());
+        let refused = "num_tokens authenticator storage_compatibility_mode audit_logging_options \
+            client_encryption_options.enabled a_future_key";
+        for key in refused.split(' ') {
+            assert!(listing(key).is_err(), "{key}");
         }
     }
 

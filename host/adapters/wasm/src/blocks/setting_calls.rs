@@ -1,4 +1,4 @@
-//! The checks of a call of `settings` or `settings-change` against its grant and limits.
+//! The checks of a call of `settings`, `settings-change` or `settings-save` against its grant and limits.
 use quorate_confedit::Yaml;
 use quorate_lifecycle::{
     setting_access::{covers, is_plain_value, may_run_code},
@@ -36,6 +36,38 @@ pub(super) fn check_editable(key: &str, has_full_shell: bool) -> Result<(), Stri
     } else {
         Ok(())
     }
+}
+
+/// Checks that a command may be granted to save this key.
+pub(super) fn check_savable(key: &str) -> Result<(), String> {
+    check_editable(key, true)?;
+    if quorate_drift::is_savable(key) {
+        return Ok(());
+    }
+    Err(format!(
+        "{key} is unknown, nested or names code or a file, so it cannot be saved without a restart"
+    ))
+}
+
+/// Checks a call of `save` against the manifest's `saved-settings`.
+pub(super) fn check_save(
+    listed: &[String],
+    settings: &[(String, String)],
+) -> Result<(), CallError> {
+    if settings.len() > MAX_KEYS {
+        return Err(CallError::Invalid(format!("a save has more than {MAX_KEYS} keys")));
+    }
+    for (key, _) in settings {
+        check_key(key).map_err(CallError::Invalid)?;
+        if !listed.iter().any(|listed| covers(listed, key)) {
+            return Err(CallError::Denied(format!(
+                "the plugin may not save {key}: add it to `saved-settings` in its manifest"
+            )));
+        }
+        check_savable(key).map_err(CallError::Denied)?;
+    }
+    let edits = settings.iter().map(|(key, value)| (key.clone(), Some(value.clone())));
+    EditGrant { keys: listed.into(), has_full_shell: false }.check(&Vec::from_iter(edits))
 }
 
 /// The edits that a command may make.

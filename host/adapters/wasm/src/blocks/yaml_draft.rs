@@ -1,8 +1,10 @@
 //! A node's cassandra.yaml with a run's edits, and the start that writes it.
 //!
 //! Only a start shows whether Cassandra accepts a value. So edits stay in memory until then, and a
-//! run that ends earlier, in whatever way, leaves the file as it was.
+//! run that ends earlier, in whatever way, leaves the file as it was. Only values with which
+//! Cassandra already runs are saved at once.
 use quorate_confedit::{Refusal, Yaml};
+use quorate_drift::RunningSettings;
 use quorate_lifecycle::{
     Paths, Process, Release,
     rollback::{OLD_COPY_SUFFIX, ROLL_BACK_MINUTES, TrialStart},
@@ -66,9 +68,7 @@ impl YamlDraft {
         if !self.differs() && self.leftover.is_none() {
             return Ok(None);
         }
-        if !self.file.replaceable {
-            return Err(Failure::new("refused", format!("cannot change {path} (try --sudo)")));
-        }
+        self.require_replaceable()?;
         if let Some(copy) = self.leftover.as_ref().filter(|_| node.facts().is_up()) {
             self.ran_with_leftover |= process_predates(node, copy)?;
         }
@@ -76,6 +76,43 @@ impl YamlDraft {
             node.info(&format!("at the next start: {}", differences.join(", ")));
         }
         Ok(Some(self))
+    }
+
+    /// Writes values with which Cassandra runs. Returns `true` if the file has changed.
+    pub(super) fn save<H: Host + Files>(
+        mut self,
+        node: &Node<H>,
+        settings: &[(String, String)],
+        running: &RunningSettings,
+    ) -> Result<bool, Failure> {
+        let edits = running.edits_to_save(&self.yaml, settings)?;
+        // A rollback to that copy would take the saved values out of the file.
+        if node.host().stat(&self.old_copy_path())?.is_some() {
+            let why = format!(
+                "an earlier change of {} is unfinished, and has left {}; finish that job first",
+                self.file.path,
+                self.old_copy_path()
+            );
+            return Err(Failure::new("refused", why));
+        }
+        let differences = setting_edits::apply(&mut self.yaml, &edits)
+            .map_err(|refusal| refused(&self.file, &refusal))?;
+        if !self.differs() {
+            return Ok(false);
+        }
+        self.require_replaceable()?;
+        let options =
+            WriteOptions { replaces: self.file.sha256.clone(), ..WriteOptions::default() };
+        node.host().write_atomic(&self.file.path, self.yaml.text().as_bytes(), &options)?;
+        node.info(&format!("saved in {}: {}", self.file.path, differences.join(", ")));
+        Ok(true)
+    }
+
+    fn require_replaceable(&self) -> Result<(), Failure> {
+        if self.file.replaceable {
+            return Ok(());
+        }
+        Err(Failure::new("refused", format!("cannot change {} (try --sudo)", self.file.path)))
     }
 
     /// Returns `true` if Cassandra runs with an earlier content of the file.

@@ -1,7 +1,7 @@
-//! Implements `service`, `settings` and `settings-change`: each call is checked against its grant,
+//! Implements the building blocks: each call is checked against its grant,
 //! and then runs a procedure whose own calls are counted and journalled like a guest's.
 use super::{
-    bindings::quorate::plugin::{service, settings, settings_change, types},
+    bindings::quorate::plugin::{service, settings, settings_change, settings_save, types},
     host_imports::{ImportResult, accept_or_refuse},
     procedure_pass::ProcedurePass,
     type_conversion::total_bytes,
@@ -59,6 +59,30 @@ impl settings_change::Host for GuestState {
             |blocks| blocks.check_edit(&edits),
             |node, state| state.edit_settings(node, &edits),
         )
+        .await
+    }
+}
+
+impl settings_save::Host for GuestState {
+    async fn save(&mut self, settings: Vec<settings_save::RunningSetting>) -> ImportResult<bool> {
+        let settings = Vec::from_iter(settings.into_iter().map(|given| (given.key, given.value)));
+        self.count_request(settings.iter().map(|(key, value)| key.len() + value.len()).sum())?;
+        let texts =
+            settings.iter().map(|(key, value)| edit_text(&(key.clone(), Some(value.clone()))));
+        let (is_dry_run_stage, spares_node) = (self.is_dry_run_stage, self.spares_node());
+        let check = |blocks: &RunBlocks| {
+            if is_dry_run_stage {
+                let why = "a stage in `dry-run-stages` cannot save settings";
+                return Err(CallError::Denied(why.into()));
+            }
+            if spares_node {
+                return Err(own_dry_run::denial("save settings"));
+            }
+            blocks.check_save(&settings)
+        };
+        self.run_block("settings-save.save", &Vec::from_iter(texts), check, |node, state| {
+            state.save_settings(node, &settings, node.host().is_mock_node())
+        })
         .await
     }
 }

@@ -1,12 +1,14 @@
-//! Implements `jmx` and `jmx-change`: each call is checked, counted and forwarded.
+//! Implements `jmx`, `jmx-change` and `jmx-write`: each call is checked, counted and forwarded.
 use super::{
-    bindings::quorate::plugin::{jmx, jmx_change, types},
+    bindings::quorate::plugin::{jmx, jmx_change, jmx_write, types},
     host_imports::{ImportResult, accept_or_refuse},
     type_conversion::call_error,
 };
-use crate::guest_state::GuestState;
+use crate::{guest_state::GuestState, own_dry_run};
 use quorate_contract::{JMX_UNAVAILABLE, JmxOperation, wishes};
-use quorate_ports::{AttributeResult, CallError, JmxAnswer, JmxCall, JmxRequest};
+use quorate_ports::{
+    AttributeResult, AttributeWrite, CallError, JmxAnswer, JmxCall, JmxRequest, Scope,
+};
 use serde_json::{Map, Value, json};
 
 impl jmx::Host for GuestState {
@@ -19,7 +21,9 @@ impl jmx::Host for GuestState {
         let answer = self.call_jmx("jmx.read", JmxRequest::Read(names), &options).await?;
         Ok(answer.and_then(|answer| match answer {
             JmxAnswer::Values(results) => Ok(results.into_iter().map(attribute_value).collect()),
-            JmxAnswer::Names(_) | JmxAnswer::Returned(_) => Err(wrong_answer()),
+            JmxAnswer::Names(_) | JmxAnswer::Returned(_) | JmxAnswer::Written { .. } => {
+                Err(wrong_answer())
+            }
         }))
     }
 
@@ -28,7 +32,9 @@ impl jmx::Host for GuestState {
         let answer = self.call_jmx("jmx.names", request, &options).await?;
         Ok(answer.and_then(|answer| match answer {
             JmxAnswer::Names(names) => Ok(names),
-            JmxAnswer::Values(_) | JmxAnswer::Returned(_) => Err(wrong_answer()),
+            JmxAnswer::Values(_) | JmxAnswer::Returned(_) | JmxAnswer::Written { .. } => {
+                Err(wrong_answer())
+            }
         }))
     }
 }
@@ -60,8 +66,66 @@ impl jmx_change::Host for GuestState {
         }
         Ok(answer.map_err(call_error).and_then(|answer| match answer {
             JmxAnswer::Returned(text) => Ok(text),
-            JmxAnswer::Values(_) | JmxAnswer::Names(_) => Err(wrong_answer()),
+            JmxAnswer::Values(_) | JmxAnswer::Names(_) | JmxAnswer::Written { .. } => {
+                Err(wrong_answer())
+            }
         }))
+    }
+}
+
+impl jmx_write::Host for GuestState {
+    async fn set(
+        &mut self,
+        bean: String,
+        attribute: String,
+        value: jmx_write::AttributeValue,
+    ) -> ImportResult<jmx_write::AttributeChange> {
+        const NAME: &str = "jmx-write.set";
+        let calls = self.begin_journalled_call(NAME)?;
+        let write = AttributeWrite { bean, attribute, json: to_json(value).to_string() };
+        self.count_request(write.bean.len() + write.attribute.len() + write.json.len())?;
+        let (rules, spares_node) = (self.rules(), self.spares_node());
+        let is_dry_run_stage = self.is_dry_run_stage;
+        let checked = || {
+            let entry = write.scope_entry();
+            let call = JmxCall::new(JmxRequest::Set(write), "")?;
+            rules.map_or(Ok(()), |rules| rules.check_listed(Scope::WritableAttributes, &entry))?;
+            if is_dry_run_stage {
+                let why = "a stage in `dry-run-stages` cannot set an attribute";
+                return Err(CallError::Denied(why.into()));
+            }
+            if spares_node { Err(own_dry_run::denial("set an attribute")) } else { Ok(call) }
+        };
+        let answer = match accept_or_refuse(&*calls, NAME, checked).await {
+            Ok(call) => calls.jmx(call).await,
+            Err(refused) => return Ok(Err(refused)),
+        };
+        self.count_journalled(answer.as_ref().map_or(0, JmxAnswer::size_bytes))?;
+        Ok(answer.map_err(call_error).and_then(|answer| {
+            let JmxAnswer::Written { before, after } = answer else { return Err(wrong_answer()) };
+            Ok(jmx_write::AttributeChange { before: from_json(&before), after: from_json(&after) })
+        }))
+    }
+}
+
+/// NaN and the infinities become null, which no write takes.
+fn to_json(value: jmx_write::AttributeValue) -> Value {
+    match value {
+        jmx_write::AttributeValue::Text(text) => text.into(),
+        jmx_write::AttributeValue::Boolean(flag) => flag.into(),
+        jmx_write::AttributeValue::Integer(number) => number.into(),
+        jmx_write::AttributeValue::Number(number) => number.into(),
+    }
+}
+
+/// A setter may turn a value into null, which the guest gets as the text `null`.
+fn from_json(json: &str) -> jmx_write::AttributeValue {
+    match serde_json::from_str(json) {
+        Ok(Value::String(text)) => jmx_write::AttributeValue::Text(text),
+        Ok(Value::Bool(flag)) => jmx_write::AttributeValue::Boolean(flag),
+        _ => (json.parse().map(jmx_write::AttributeValue::Integer).ok())
+            .or_else(|| json.parse().map(jmx_write::AttributeValue::Number).ok())
+            .unwrap_or_else(|| jmx_write::AttributeValue::Text(json.into())),
     }
 }
 

@@ -22,9 +22,9 @@ use crate::{
     wasi_linker,
 };
 use bindings::quorate::plugin::{
-    backups, cluster, cql, cql_change, flow, jmx, jmx_change, log, machines, nodetool, peer_files,
-    peer_script, repairs, replicas, results, script, service, settings, settings_change, shell,
-    tunables, types,
+    backups, cluster, cql, cql_change, flow, jmx, jmx_change, jmx_write, log, machines, nodetool,
+    peer_files, peer_script, repairs, replicas, results, script, service, settings,
+    settings_change, settings_save, shell, tunables, types,
 };
 use wasmtime::{
     Engine,
@@ -56,10 +56,12 @@ mod bindings {
                 import quorate:plugin/cql-change@0.1.0;
                 import quorate:plugin/jmx@0.1.0;
                 import quorate:plugin/jmx-change@0.1.0;
+                import quorate:plugin/jmx-write@0.1.0;
                 import quorate:plugin/machines@0.1.0;
                 import quorate:plugin/service@0.1.0;
                 import quorate:plugin/settings@0.1.0;
                 import quorate:plugin/settings-change@0.1.0;
+                import quorate:plugin/settings-save@0.1.0;
             }
         ",
         world: "quorate:host/everything",
@@ -149,6 +151,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         ContractInterface::Granted(Capability::JmxChange) => {
             jmx_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
+        ContractInterface::Granted(Capability::JmxWrite) => {
+            jmx_write::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
         ContractInterface::Granted(Capability::Jmx) => {
             jmx::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
@@ -160,6 +165,9 @@ fn link(linker: &mut Linker<GuestState>, interface: ContractInterface) -> wasmti
         }
         ContractInterface::Granted(Capability::SettingsChange) => {
             settings_change::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
+        }
+        ContractInterface::Granted(Capability::SettingsSave) => {
+            settings_save::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)
         }
         ContractInterface::Granted(Capability::Machines) => {
             machines::add_to_linker::<_, HasSelf<GuestState>>(linker, |state| state)

@@ -6,12 +6,13 @@
 use super::{bindings::quorate::plugin::types, type_conversion};
 use crate::guest_error::printable;
 use quorate_ports::{
-    self as ports, ActionRequest, BoxFuture, FileCall, FileOperation, FileResponse, HostCalls,
-    LogLevel, Secret,
+    self as ports, ActionRequest, AttributeResult, BoxFuture, CqlCall, FileCall, FileOperation,
+    FileResponse, HostCalls, JmxAnswer, JmxCall, JmxRequest, LogLevel, Secret,
 };
 use quorate_sdk::{
-    CallError, Condition, Content, Exit, FileFacts, Files, Finished, Host, Level, NodeFacts,
-    Nodetool, Output, Request, Script, Shell, Topology, WaitResult, WriteOptions,
+    AttributeValue, CallError, Condition, Content, Cql, CqlOptions, CqlRows, Exit, FileFacts,
+    Files, Finished, Host, Jmx, JmxOptions, Level, NodeFacts, Nodetool, Output, Request, Script,
+    Shell, Topology, WaitResult, WriteOptions,
 };
 use serde_json::json;
 use std::{any::Any, cell::Cell, sync::Arc};
@@ -51,6 +52,10 @@ impl<'a> ProcedurePass<'a> {
     /// Returns the call that had no answer. `None` means that the procedure's result is final.
     pub(super) fn into_new_call(self) -> Option<BoxFuture<'static, Answer>> {
         self.new_call.into_inner()
+    }
+
+    pub(super) fn is_mock_node(&self) -> bool {
+        self.calls.is_mock_node()
     }
 
     /// Returns `true` between the last answer and the first new call. Earlier passes have logged
@@ -186,6 +191,38 @@ impl Script for &ProcedurePass<'_> {
     ) -> Result<Finished, CallError> {
         let stdin = request.stdin.clone();
         self.act(type_conversion::script_work(text.into(), args.into(), stdin, &options(request)))
+    }
+}
+
+impl Cql for &ProcedurePass<'_> {
+    fn query(&self, statement: &str, options: &CqlOptions) -> Result<CqlRows, CallError> {
+        let call = CqlCall::new(statement.into(), &json!(options).to_string(), false);
+        let call = call.map_err(|why| CallError::new("invalid", why))?;
+        self.ask(|calls| calls.cql(call))
+    }
+}
+
+impl Jmx for &ProcedurePass<'_> {
+    fn read_attributes(
+        &self,
+        attributes: &[(&str, &str)],
+        options: &JmxOptions,
+    ) -> Result<Vec<AttributeValue>, CallError> {
+        let names = attributes.iter().map(|&(bean, name)| (bean.into(), name.into()));
+        let call = JmxCall { request: JmxRequest::Read(names.collect()), options: options.clone() };
+        let JmxAnswer::Values(results) = self.ask(|calls| calls.jmx(call))? else {
+            return Err(CallError::new("contract", "the journal has the answer of another call"));
+        };
+        let value = |result| match result {
+            AttributeResult::Json(text) => serde_json::from_str(&text)
+                .map_err(|error| CallError::new("contract", error.to_string())),
+            AttributeResult::Error { code, message } => Err(CallError::new(code, message)),
+        };
+        Ok(results.into_iter().map(value).collect())
+    }
+
+    fn bean_names(&self, _: &str, _: &JmxOptions) -> Result<Vec<String>, CallError> {
+        unreachable!("a block lists no beans")
     }
 }
 

@@ -16,7 +16,16 @@ impl results::Host for GuestState {
     async fn set_value(&mut self, json: String) -> ImportResult<()> {
         self.begin_light_call("results.set-value")?;
         self.count_journalled(json.len())?;
-        Ok(self.result.set_value(json).map_err(refusal))
+        // The values of other nodes may be somewhat larger.
+        let budget = self.result.budget_for_value(json.len() + json.len() / 4);
+        Ok(self.result.set_value(json).map_err(|error| {
+            let mut refused = refusal(error);
+            if matches!(error, ResultError::TooLarge { .. }) {
+                refused.message +=
+                    &format!(" (start a new job with --plugin-limit value-bytes={budget})");
+            }
+            refused
+        }))
     }
 
     async fn values(&mut self, stage: String) -> ImportResult<Vec<results::NodeValue>> {

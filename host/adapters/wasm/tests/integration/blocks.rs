@@ -143,3 +143,77 @@ async fn stop_of_a_rollback_counts_as_a_stop() {
     results(steps(&["edit concurrent_reads=64", "stop", "start"]), &calls).await;
     assert_eq!(*calls.program_blocks.lock().unwrap(), ["service.stop", "service.start"].repeat(2));
 }
+
+/// The node runs with 64 concurrent reads.
+#[tokio::test]
+async fn only_listed_running_values_are_saved() {
+    let cases = [
+        ("save concurrent_reads=8", "not-applied"),
+        ("save concurrent_reads=64;concurrent_writes=64", "denied"),
+        ("save read_request_timeout=5ms", "denied"),
+        ("save audit_logging_options.archive_command=/bin/true", "denied"),
+        ("save concurrent_reads=64\nauthenticator: Other", "denied"),
+        ("save concurrent_reads=!!java.lang.Integer 64", "denied"),
+        ("save concurrent_reads=64;concurrent_reads=64", "invalid"),
+    ];
+    let calls = installed_node();
+    let codes = results(steps(&cases.map(|(step, _)| step)), &calls).await;
+    assert_eq!(codes, cases.map(|(_, code)| code).join(" "));
+    assert!(calls.writes.lock().unwrap().is_empty());
+
+    // It needs no stop, and so no node that counts as out.
+    let calls = installed_node();
+    let twice = RunInput { counts_as_out: false, ..steps(&["save concurrent_reads=064"; 2]) };
+    assert_eq!(results(twice, &calls).await, "true false");
+    let file = calls.file.lock().unwrap().clone().unwrap();
+    assert_eq!(file.expose(), YAML.replace("32 # kept", "64 # kept").as_bytes());
+    assert!(calls.writes.lock().unwrap()[0].replaces.is_some());
+}
+
+#[tokio::test]
+async fn only_listed_attributes_are_set() {
+    let cases = [
+        ("db:type=T,table=a;Size;1.5", "1.5"),
+        ("db:table=a,type=T;Size;text", "text"),
+        ("db:type=T;Other;1", "denied"),
+        ("db:type=T;size;1", "denied"),
+        ("db:type=Other;Size;1", "denied"),
+        ("net:type=T;Size;1", "denied"),
+        (r#"db:name="a,type=T",type=Other;Size;1"#, "denied"),
+        ("db:type=T,type=Other;Size;1", "invalid"),
+        ("db:type=T,*;Size;1", "invalid"),
+        ("db:type=T;Size of org.apache.cassandra.db:type=T;1", "invalid"),
+        ("db:type=T;Size;NaN", "invalid"),
+        (&format!("db:type=T;Size;{}", "x".repeat(1_500)), "invalid"),
+    ];
+    let (calls, words) =
+        (FakeCalls::new(), cases.map(|case| format!("set org.apache.cassandra.{}", case.0)));
+    let codes = results(steps(&words.each_ref().map(String::as_str)), &calls).await;
+    assert_eq!(codes, cases.map(|(_, code)| code).join(" "));
+    assert_eq!(calls.calls().len(), 2);
+}
+
+#[tokio::test]
+async fn dry_run_neither_sets_nor_saves() {
+    let changes = steps(&["set org.apache.cassandra.db:type=T;Size;1", "save concurrent_reads=64"]);
+    let (mut own_flag, mut preview) = (changes.clone(), changes);
+    own_flag.context.arguments.insert("dry-run".into(), true.into());
+    preview.context.stage = "preview".into();
+    for input in [own_flag, preview] {
+        let calls = installed_node();
+        assert_eq!(results(input, &calls).await, "denied denied");
+        assert_eq!(calls.calls(), [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn refusal_of_a_value_names_a_limit_that_takes_it() {
+    let mut input = steps(&["value 20000", "value 50000"]);
+    input.context.target_count = 3_000;
+    let refusal = results(input.clone(), &FakeCalls::new()).await;
+    assert!(refusal.starts_with("set the run's value would have 50002 bytes"), "{refusal}");
+    let mut limits = GuestLimits::default();
+    limits.set(refusal.rsplit_once("--plugin-limit ").unwrap().1.trim_end_matches(')')).unwrap();
+    let command = support::load(&engine(limits), "blocks").await;
+    assert_eq!(run(&command, input, &FakeCalls::new()).await, Outcome::Done("set set".into()));
+}

@@ -262,7 +262,7 @@ async fn check_interfaces(language: &str) {
     create_project(project, language, "command", "interfaces");
     copy_over(project, &templates().join("../../tests/interface-plugins").join(language));
     let imports = "shell files peer-files peer-script cql cql-change jmx machines backups \
-        jmx-change settings settings-change";
+        jmx-change jmx-write settings settings-change settings-save";
     set_imports(project, language, imports);
     let command = build_command(project, language).await;
     let table = fs::read(templates().join("interface-cases.json")).unwrap();
@@ -278,10 +278,12 @@ async fn check_interfaces(language: &str) {
             Capability::CqlChange,
             Capability::Jmx,
             Capability::JmxChange,
+            Capability::JmxWrite,
             Capability::Machines,
             Capability::Service,
             Capability::Settings,
-            Capability::SettingsChange
+            Capability::SettingsChange,
+            Capability::SettingsSave
         ]
     );
     let arguments: Vec<Argument> = serde_json::from_value(table["arguments"].clone()).unwrap();

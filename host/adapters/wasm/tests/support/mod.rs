@@ -326,12 +326,17 @@ impl HostCalls for FakeCalls {
             }
             JmxRequest::Names { .. } => JmxAnswer::Names(Vec::new()),
             JmxRequest::Invoke(_) => JmxAnswer::Returned("null".into()),
+            JmxRequest::Set(write) => JmxAnswer::Written { before: "0".into(), after: write.json },
         })))
     }
 
     fn cql(&self, call: CqlCall) -> BoxFuture<'_, Result<CqlRows, CallError>> {
         self.record(format!("{} {}", call.interface(), call.statement));
-        Box::pin(std::future::ready(Ok(CqlRows::default())))
+        let mut answer = CqlRows::default();
+        if call.statement.ends_with("system_views.settings WHERE name IN ('concurrent_reads')") {
+            answer.rows.push(vec!["concurrent_reads".into(), "64".into()]);
+        }
+        Box::pin(std::future::ready(Ok(answer)))
     }
 
     fn job_call(

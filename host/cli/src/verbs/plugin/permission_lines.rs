@@ -65,6 +65,14 @@ impl Grant<'_> {
         if capability == Capability::Shell && !programs.is_empty() {
             return vec![self.programs_line()];
         }
+        if let Some(entries) = scopes.list(Scope::WritableAttributes)
+            && capability == Capability::JmxWrite
+        {
+            let others = scopes.grants_around(Scope::WritableAttributes, &self.entry.capabilities);
+            // A wildcard can be anywhere, so no entry is shortened.
+            let line = |entry| format!("may set over JMX ({name}): {entry}{}", caveat(&others));
+            return entries.iter().map(line).collect();
+        }
         let listed = LISTED_SENTENCES.iter().filter(|(narrowed, scope, _)| {
             *narrowed == capability && scopes.list(*scope).is_some()
         });

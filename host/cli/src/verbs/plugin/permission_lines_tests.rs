@@ -73,6 +73,20 @@ fn bean_patterns_are_shown_whole_or_as_defaults() {
 }
 
 #[test]
+fn each_writable_attribute_has_a_line() {
+    let pair = |attribute| json!({"bean": "org.apache.cassandra.db:*", "attribute": attribute});
+    let mut manifest = json!({"writable-attributes": [pair("A"), pair("B")]});
+    let lines = ["A", "B"]
+        .map(|name| format!("may set over JMX (jmx-write): {name} of org.apache.cassandra.db:*"));
+    assert_eq!(screen(&["jmx-write"], manifest.clone())[1..], lines);
+    for (command, is_void) in [("info", false), ("setconcurrency", true)] {
+        manifest["nodetool-commands"] = json!([command]);
+        let lines = screen(&["nodetool", "jmx-write"], manifest.clone());
+        assert_eq!(lines[2].ends_with(&caveat(&["nodetool"])), is_void, "{lines:?}");
+    }
+}
+
+#[test]
 fn longest_list_is_shown_whole() {
     let tables = Vec::from_iter((10..60).map(|number| format!("k.t{number}")));
     let lines = screen(&["cql"], json!({ "tables": tables }));

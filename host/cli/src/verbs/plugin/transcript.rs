@@ -155,6 +155,7 @@ fn answer_suffix(answer: &CallAnswer) -> String {
         | CallAnswer::Cql(Ok(_))
         | CallAnswer::CqlIntent
         | CallAnswer::JmxIntent
+        | CallAnswer::WriteIntent(_)
         | CallAnswer::Job(Ok(_))
         | CallAnswer::Refresh(Ok(_))
         | CallAnswer::Topology(Ok(_))

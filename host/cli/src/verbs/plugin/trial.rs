@@ -102,10 +102,12 @@ fn reaches_this_machine(capability: Capability) -> bool {
         | Capability::CqlChange
         | Capability::Jmx
         | Capability::JmxChange
+        | Capability::JmxWrite
         | Capability::Machines
         | Capability::Service
         | Capability::Settings
-        | Capability::SettingsChange => false,
+        | Capability::SettingsChange
+        | Capability::SettingsSave => false,
     }
 }
 

@@ -6,8 +6,7 @@ use quorate_spec::CommandRoles;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-const SCRIPTS: [&str; 8] = [
-    include_str!("../../../../../plugins/scripts/change-compaction.sh"),
+const SCRIPTS: [&str; 7] = [
     include_str!("../../../../../plugins/scripts/cleanup.sh"),
     include_str!("../../../../../plugins/scripts/clear-snapshots.sh"),
     include_str!("../../../../../plugins/scripts/compact.sh"),

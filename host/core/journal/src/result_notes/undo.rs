@@ -19,8 +19,9 @@ struct NodeUndo {
     has_open_run: bool,
 }
 
+/// The knowledge of whether a node has a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum ChangeState {
+pub(crate) enum ChangeState {
     Absent,
     Possible,
     Made,

@@ -306,4 +306,8 @@ impl HostCalls for InstanceCalls {
     fn is_replaying(&self) -> bool {
         !self.past.is_empty()
     }
+
+    fn is_mock_node(&self) -> bool {
+        true
+    }
 }

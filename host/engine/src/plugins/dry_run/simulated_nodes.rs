@@ -101,6 +101,13 @@ impl SimulatedNodes {
             JmxRequest::Invoke(_) => self
                 .given_document(node, &CallRequest::Jmx(call.clone()), "jmx")?
                 .map(|result: Value| JmxAnswer::Returned(result.to_string())),
+            // A mock node takes any value. It has had that value before, unless one is given.
+            JmxRequest::Set(write) => {
+                let before = self.given_document(node, &CallRequest::Jmx(call.clone()), "jmx")?;
+                let before = before.unwrap_or_else(|| write.value());
+                write.check_replaces(&before).map_err(|why| CallError::Invalid(why.into()))?;
+                Some(JmxAnswer::Written { before: before.to_string(), after: write.json.clone() })
+            }
         };
         let unavailable = || CallError::Other {
             code: JMX_UNAVAILABLE.into(),

@@ -66,6 +66,8 @@ pub fn command(
         writable_directories: Vec::new(),
         beans: Vec::new(),
         jmx_operations: Vec::new(),
+        writable_attributes: Vec::new(),
+        saved_settings: Vec::new(),
     };
     Arc::new(FakeCommand { manifest, run: Box::new(run) })
 }
