@@ -230,7 +230,7 @@ struct Driver {
     suspend_detector: SuspendDetector,
     runs: JoinSet<()>,
     login_slots: LoginSlots,
-    handles: BTreeMap<NodeId, (AbortHandle, Arc<RunOutputs>)>,
+    handles: BTreeMap<NodeId, (AbortHandle, Arc<RunOutputs>, tokio::sync::watch::Receiver<bool>)>,
     /// Runs whose time limit has passed, and that may still journal the end of their action.
     cancelled_runs: BTreeMap<NodeId, AbortHandle>,
     health_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,

@@ -42,7 +42,7 @@ impl Driver {
     pub(super) fn abort_run(&mut self, node: NodeId) -> Option<AbortHandle> {
         self.health_waiters.remove(&node);
         self.grant_waiters.remove(&node);
-        let (run, _) = self.handles.remove(&node)?;
+        let (run, ..) = self.handles.remove(&node)?;
         run.abort();
         Some(run)
     }
@@ -122,7 +122,7 @@ impl Driver {
         let RunStart { stubs_version: _, seed, now_ms, node: facts, settings } = start;
         let timeout_ms = settings
             .map_or(self.scheduler.job().policy().timeout_ms, |settings| settings.timeout_ms);
-        let outputs = calls.outputs();
+        let (outputs, is_sleeping) = (calls.outputs(), calls.sleep_signal());
         let (target_index, target_count) = self.scheduler.job().place_in_stage(node);
         let runs_once = self.scheduler.job().stage().is_some_and(|stage| stage.planned.once);
         let input = RunInput {
@@ -199,7 +199,7 @@ impl Driver {
             let _ =
                 messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown, result });
         });
-        self.handles.insert(node, (handle, outputs));
+        self.handles.insert(node, (handle, outputs, is_sleeping));
     }
 
     /// Returns the guard that closes a node's connection after its run. Returns `None` if a poll,
@@ -361,16 +361,18 @@ impl Driver {
         })
     }
 
-    /// Aborts a run that has timed out, once its action has had time to end and report that.
+    /// Aborts a run that has timed out, once its action has had time to end and report that. A
+    /// run that sleeps has no action.
     pub(super) fn cancel_run(&mut self, node: NodeId) {
         self.health_waiters.remove(&node);
         self.grant_waiters.remove(&node);
-        if let Some((run, outputs)) = self.handles.remove(&node) {
+        if let Some((run, outputs, mut is_sleeping)) = self.handles.remove(&node) {
             self.cancelled_runs.insert(node, run.clone());
             let messages = self.messages.clone();
             tokio::spawn(async move {
                 tokio::select! {
                     () = outputs.wait_unblocked_for(EXIT_GRACE + EXIT_GRACE / 3) => {}
+                    Ok(()) = async { is_sleeping.wait_for(|sleeps| *sleeps).await.map(drop) } => {}
                     // The loop is over, and all runs with it.
                     () = messages.closed() => {}
                 }

@@ -327,6 +327,26 @@ async fn node_timeout_ends_action_and_run() {
     assert!(env.trace.starting_with("acted").is_empty());
 }
 
+/// The time is virtual.
+#[tokio::test(start_paused = true)]
+async fn node_timeout_ends_a_sleep_or_a_wait_at_once() {
+    for sleeps in [true, false] {
+        let policy = Policy { timeout_ms: Some(20_000), ..Policy::default() };
+        let run = command(move |_, calls| {
+            Box::pin(async move {
+                match sleeps {
+                    true => calls.sleep(3_600_000).await,
+                    false => drop(calls.wait(Condition::Stopped {}, None).await),
+                }
+                Outcome::failed("timed-out", "")
+            })
+        });
+        let (env, start) = (RunnerEnv::new(1, policy, run), tokio::time::Instant::now());
+        assert_eq!(env.drive().await.unwrap(), Some(JobEnd::Failed { failed: 1, left: 0 }));
+        assert!(start.elapsed() < Duration::from_secs(30), "{sleeps}: {:?}", start.elapsed());
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn operator_can_stop_starts_or_detach() {
     for (stop, end) in [
