@@ -6,40 +6,8 @@ use std::path::{Path, PathBuf};
 
 use crate::sim_spec::SimRelease;
 
-/// The keys of every release. A real node knows hundreds more.
-const KEYS: [&str; 31] = [
-    "allocate_tokens_for_keyspace",
-    "authenticator",
-    "authorizer",
-    "auto_bootstrap",
-    "auto_snapshot",
-    "broadcast_address",
-    "broadcast_rpc_address",
-    "client_encryption_options",
-    "cluster_name",
-    "commitlog_directory",
-    "compaction_throughput_mb_per_sec",
-    "concurrent_compactors",
-    "concurrent_reads",
-    "concurrent_writes",
-    "data_file_directories",
-    "disk_failure_policy",
-    "endpoint_snitch",
-    "hinted_handoff_enabled",
-    "hints_directory",
-    "initial_token",
-    "listen_address",
-    "max_hint_window_in_ms",
-    "native_transport_port",
-    "num_tokens",
-    "partitioner",
-    "read_request_timeout_in_ms",
-    "rpc_address",
-    "saved_caches_directory",
-    "seed_provider",
-    "start_native_transport",
-    "storage_port",
-];
+/// The keys of `Config.java`, each with the releases that have it.
+const KEYS: &str = include_str!("../../../../plugins/lib/lifecycle/src/settings.txt");
 
 /// Each key with its value, or with the items of its list.
 #[derive(Debug, Default)]
@@ -126,16 +94,22 @@ fn check_number(key: &str, value: &str) -> io::Result<()> {
     }
 }
 
+/// The table ends with 5.0, so a later release is taken to have the same keys.
 fn is_known_key(version: SimRelease, key: &str) -> bool {
-    match key {
-        "allocate_tokens_for_local_replication_factor" => version >= SimRelease::V4_0_17,
-        "rpc_port" | "start_rpc" => version < SimRelease::V4_0_17,
-        "compaction_throughput" | "max_hint_window" | "read_request_timeout" => {
-            version >= SimRelease::V4_1_9
-        }
-        "storage_compatibility_mode" => version >= SimRelease::V5_0_4,
-        _ => KEYS.contains(&key),
-    }
+    let (line, patch) = match version {
+        SimRelease::V3_11_17 => ("3.11", 17),
+        SimRelease::V4_0_17 => ("4.0", 17),
+        SimRelease::V4_1_9 => ("4.1", 9),
+        SimRelease::V5_0_4 => ("5.0", 4),
+        SimRelease::V6_0_ALPHA2 => ("5.0", u32::MAX),
+    };
+    let has_it = |since: &str| match since.strip_prefix(line) {
+        Some("") => true,
+        Some(first) => first.trim_start_matches('.').parse().is_ok_and(|first: u32| first <= patch),
+        None => false,
+    };
+    let row = KEYS.lines().find_map(|row| row.strip_prefix(key)?.strip_prefix(' '));
+    row.and_then(|row| row.split(' ').next()).is_some_and(|lines| lines.split(',').any(has_it))
 }
 
 #[cfg(test)]
@@ -143,13 +117,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wrong_number_is_refused() {
+    fn unknown_key_or_wrong_number_is_refused() {
         for (line, is_accepted) in [
             ("concurrent_reads: 2 # few", true),
             ("concurrent_reads: 1", false),
             ("concurrent_reads: banana", false),
             ("read_request_timeout_in_ms: 5s", false),
             ("read_request_timeout: 5s", true),
+            ("audit_logging_options:\n  enabled: true", true),
+            ("auto_repair:\n  enabled: true", false),
+            ("start_rpc: true", false),
         ] {
             let text = format!("partitioner: a\nendpoint_snitch: b\n{line}\n");
             assert_eq!(
