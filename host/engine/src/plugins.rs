@@ -212,9 +212,11 @@ impl PluginManager {
         })
     }
 
-    /// Creates the engine for a component that is not installed, if the policies let any of its
-    /// code run.
-    fn wasm_engine_for(&self, candidate: &PluginCandidate) -> Result<WasmEngine, EngineError> {
+    /// Checks that the policies let any code of a component run that is not installed.
+    ///
+    /// # Errors
+    /// A policy forbids it, or cannot be read.
+    pub fn check_may_load(&self, candidate: &PluginCandidate) -> Result<(), EngineError> {
         let capabilities = candidate.capabilities();
         let request = PermissionRequest {
             name: &candidate.source,
@@ -228,7 +230,11 @@ impl PluginManager {
             installed_at: candidate.installed_at,
         };
         let policies = PluginPolicies::read(&self.home)?;
-        policies.authorize_before_running(&request).map_err(|denied| denied_error(&denied))?;
+        policies.authorize_before_running(&request).map_err(|denied| denied_error(&denied))
+    }
+
+    fn wasm_engine_for(&self, candidate: &PluginCandidate) -> Result<WasmEngine, EngineError> {
+        self.check_may_load(candidate)?;
         let options = WasmEngineOptions {
             cache_dir: Some(self.cache.clone()),
             limits: self.limits,

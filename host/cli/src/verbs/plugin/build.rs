@@ -1,10 +1,12 @@
 //! `plugin build`: builds a project's component with the project's `build.sh`.
-use super::{describe, update_sdk::warn_if_outdated, with_compile_message};
+use super::{
+    describe, import_warnings::import_warnings, update_sdk::warn_if_outdated, with_compile_message,
+};
 use crate::{
     args::BuildArgs,
     ui::stdout_stderr::{eprint_line, print_line},
 };
-use quorate_engine::{EngineError, PluginCandidate, PluginManager};
+use quorate_engine::{EngineError, PluginCandidate, PluginManager, PluginManifest};
 use std::{
     fs,
     path::{self, Path, PathBuf},
@@ -38,21 +40,31 @@ pub(crate) async fn build(plugins: &PluginManager, args: &BuildArgs) -> Result<u
     let component = run_build_script(Path::new(&args.directory)).await?;
     let offer = plugins.fetch(&component, None)?;
     print_line(&describe::offer_text(&offer));
-    // The file may be for another machine, with other policies and limits.
-    match with_compile_message(grants_line(plugins, &offer)).await {
-        Ok(line) => print_line(&line),
-        Err(error) => eprint_line(&format!("warning: built, but cannot be loaded here: {error}")),
+    // The file may be for another machine, with other policies.
+    let warn = |error| eprint_line(&format!("warning: built, but cannot be loaded here: {error}"));
+    if let Err(denial) = plugins.check_may_load(&offer) {
+        warn(denial);
+        return Ok(0);
     }
+    // The next verb finds the compiled form in the cache.
+    let manifest = with_compile_message(plugins.read_manifest(&offer)).await?;
+    if let PluginManifest::Command(manifest) = &manifest {
+        let has_world = Path::new(&args.directory).join("wit/world.wit").is_file();
+        for warning in import_warnings(manifest, &offer.capabilities, has_world) {
+            eprint_line(&format!("warning: {warning}"));
+        }
+    }
+    grants_line(plugins, &offer, &manifest).map_or_else(warn, |line| print_line(&line));
     Ok(0)
 }
 
-/// Names the plugin and all its permissions. The next verb finds the compiled form in the cache.
-async fn grants_line(
+/// Names the plugin and all its permissions.
+fn grants_line(
     plugins: &PluginManager,
     offer: &PluginCandidate,
+    manifest: &PluginManifest,
 ) -> Result<String, EngineError> {
-    let manifest = plugins.read_manifest(offer).await?;
-    let (name, entry) = plugins.build_lock_entry(offer, &manifest, None)?;
+    let (name, entry) = plugins.build_lock_entry(offer, manifest, None)?;
     Ok(match describe::wanted_grants(offer, &entry).as_slice() {
         [] => format!("{name} asks for no permission"),
         wanted => format!("{name} asks for: {}", wanted.join(",")),

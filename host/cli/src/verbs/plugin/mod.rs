@@ -5,6 +5,7 @@ mod build;
 mod consent;
 mod describe;
 mod grant;
+mod import_warnings;
 mod info;
 mod list;
 mod new;
