@@ -31,7 +31,10 @@ async fn killed_job_sets_once_and_can_be_undone() {
     env.sim.hold("attribute-set");
     let mut child =
         env.spawn_job("change-compaction", &[&flags(LEVELED)[..], &["-j", "1"]].concat());
-    env.wait_until(|sim| sim.held_calls() > 0).await;
+    tokio::select! {
+        () = env.wait_until(|sim| sim.held_calls() > 0) => {}
+        end = child.wait() => panic!("the job ended before its write: {end:?}"),
+    }
     child.kill().await.unwrap();
     env.sim.release_all();
     let in_doubt = undo_of(&env, "last").await;
@@ -74,5 +77,19 @@ async fn refusals_change_nothing_and_name_their_cure() {
     unified.assert_stdout("shop.orders does not take the options: Unable to find compaction");
     assert_eq!(undo_of(&env, "last").await, Value::Null);
     assert_eq!(env.sim.calls_of(0, "compact").len(), 0);
+    env.shutdown_unharmed().await;
+}
+
+/// One command line would give the second table the options of the first.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn tables_with_different_options_get_a_list_of_them() {
+    let env = TestEnv::small(SimRelease::V4_1_9, 1).await;
+    env.run_job("change-compaction", &flags(LEVELED)).await.code(0);
+    let both = [&flags(LEVELED)[..], &["--table", "system.local"]].concat();
+    env.run_job("change-compaction", &both).await.code(0);
+    let shown =
+        env.run_cli(&["show", "last"]).await.code(0).assert_stdout("undo     by hand on 1 node");
+    let undo = shown.out.lines().find(|line| line.starts_with("undo")).unwrap();
+    assert!(undo.contains("table=local was {") && !undo.contains("table=orders"), "{undo}");
     env.shutdown_unharmed().await;
 }

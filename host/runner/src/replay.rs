@@ -33,7 +33,7 @@ pub(crate) struct Replay {
     result: Mutex<Option<RunResult>>,
     /// The changes over JMX that were lost, and have not succeeded since.
     lost_operations: Mutex<Vec<JmxCall>>,
-    is_sleeping: watch::Sender<bool>,
+    is_waiting: watch::Sender<bool>,
 }
 
 impl Replay {
@@ -46,7 +46,7 @@ impl Replay {
             values,
             result: Mutex::default(),
             lost_operations: Mutex::default(),
-            is_sleeping: watch::Sender::new(false),
+            is_waiting: watch::Sender::new(false),
         }
     }
 
@@ -79,9 +79,9 @@ impl Replay {
         self.calls.access.outputs.clone()
     }
 
-    /// Returns a signal that is `true` while the run sleeps, and so has nothing to finish.
-    pub(crate) fn sleep_signal(&self) -> watch::Receiver<bool> {
-        self.is_sleeping.subscribe()
+    /// Returns a signal that is `true` while the run sleeps or waits, and so has nothing to finish.
+    pub(crate) fn wait_signal(&self) -> watch::Receiver<bool> {
+        self.is_waiting.subscribe()
     }
 
     /// Returns the run's login slot.
@@ -132,6 +132,13 @@ impl Replay {
             last = Some(answer);
         }
         last
+    }
+
+    async fn waiting<T>(&self, wait: impl Future<Output = T>) -> T {
+        self.is_waiting.send_replace(true);
+        let end = wait.await;
+        self.is_waiting.send_replace(false);
+        end
     }
 
     fn lost_operations(&self) -> MutexGuard<'_, Vec<JmxCall>> {
@@ -233,7 +240,7 @@ impl HostCalls for Replay {
             let request = CallRequest::Wait { condition: condition.clone(), timeout_ms };
             let end = match recalled!(self, request, CallAnswer::Wait) {
                 Some(answer) => answer,
-                None => self.calls.wait(condition.clone(), timeout_ms).await,
+                None => self.waiting(self.calls.wait(condition.clone(), timeout_ms)).await,
             };
             self.calls.state.note_wait(&condition, end.is_ok());
             end
@@ -262,6 +269,9 @@ impl HostCalls for Replay {
         Box::pin(async move {
             match recalled!(self, CallRequest::Job(call.clone()), CallAnswer::Job) {
                 Some(answer) => answer,
+                None if matches!(call, JobCall::Claim(_)) => {
+                    self.waiting(self.calls.job_call(call)).await
+                }
                 None => self.calls.job_call(call).await,
             }
         })
@@ -269,15 +279,12 @@ impl HostCalls for Replay {
 
     fn sleep(&self, duration_ms: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            let recalled = recalled!(self, CallRequest::Sleep(duration_ms), CallAnswer::Sleep);
-            self.is_sleeping.send_replace(true);
-            match recalled {
+            match recalled!(self, CallRequest::Sleep(duration_ms), CallAnswer::Sleep) {
                 // A later call is journalled, so the sleep is over.
                 Some(_) if self.is_replaying() => {}
-                Some(end) => self.calls.sleep_remaining(end, duration_ms).await,
-                None => self.calls.sleep(duration_ms).await,
+                Some(end) => self.waiting(self.calls.sleep_remaining(end, duration_ms)).await,
+                None => self.waiting(self.calls.sleep(duration_ms)).await,
             }
-            self.is_sleeping.send_replace(false);
         })
     }
 

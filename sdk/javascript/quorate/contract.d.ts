@@ -207,7 +207,12 @@ export type ArgumentRole =
    * The `cluster_name` of the cluster whose backup a new cluster gets. On a server, a request
    * names a cluster in its token's scope, and the server fills in its `cluster_name`.
    */
-  | 'source-cluster';
+  | 'source-cluster'
+  /**
+   * The value that the command gives its attributes through `jmx-write`. The same command with
+   * their old value undoes the job, so `show` prints that line.
+   */
+  | 'attribute-value';
 
 /** The new state of a backup. */
 export type BackupChange =

@@ -100,8 +100,8 @@ pub trait SettingsChange {
     fn edit_settings(&self, edits: &[(&str, Option<&str>)]) -> Result<bool, Failure>;
 }
 
-/// The permission `settings-save`: to save the running values of the keys that the manifest lists in
-/// `saved_settings`, without a restart.
+/// The permission `settings-save`: to save the running values of the keys that the manifest lists
+/// in `saved_settings`, without a restart.
 pub trait SettingsSave {
     /// Writes each key and value to cassandra.yaml, if Cassandra runs with all of these values.
     /// Returns `true` if the file has changed.

@@ -126,7 +126,8 @@ async fn template_restarts_with_the_saved_service() {
     let steps = steps.map(|step| ["--step", step]).concat();
     let tested = plugin(&env, &[&["test", &file, "--"][..], &steps].concat()).await.code(0);
     tested.assert_stdout(r#"stopped true denied [Text("64")] started"#);
-    let added = plugin(&env, &["add", &file, "--grant", "service,settings,settings-change"]).await;
+    let grants = "jmx-write,service,settings,settings-change,settings-save";
+    let added = plugin(&env, &["add", &file, "--grant", grants]).await;
     added.code(0).assert_stdout("decides what they do: --dry-run");
     let dry_run = env.run_job_on_seed("blocks", &["--dry-run", "--step", "stop"]).await.code(0);
     assert!(format!("{dry_run:?}").contains("--dry-run is a flag of `blocks`"), "{dry_run:?}");

@@ -10,7 +10,7 @@ const MAX_CHOICES: usize = 100;
 /// The roles that several arguments of one command may have.
 const SHARED: [ArgumentRole; 7] =
     [Identifier, ReplicationFactor, Keyspaces, NarrowsScope, OnlyReads, NeverSaved, ChoosesSeeds];
-const OF_ANY_KIND: [ArgumentRole; 3] = [NarrowsScope, NeverSaved, ChoosesSeeds];
+const OF_ANY_KIND: [ArgumentRole; 4] = [NarrowsScope, NeverSaved, ChoosesSeeds, AttributeValue];
 const OF_FLAGS: [ArgumentRole; 6] =
     [JsonOutput, AllowRackChange, NoAuth, PurgesData, DeletesMachines, AsksToContinue];
 
@@ -81,6 +81,9 @@ fn unmet_need(
     let has_other_role = argument.roles.iter().any(|other| ![role, NeverSaved].contains(other));
     let holders = manifest.arguments.iter().filter(|other| other.roles.contains(&role));
     let needs_secret = [AdminPassword, StoreKey].contains(&role);
+    let is_single_value = (is_text || argument.kind == ArgumentKind::Integer)
+        && !argument.repeated
+        && !argument.secret;
     let may_reveal = manifest.permissions.contains(&Permission::RemoteSecrets);
     let needs = [
         (argument.tunable && fixed_roles().any(|fixed| fixed == role), "not be `tunable`"),
@@ -97,6 +100,7 @@ fn unmet_need(
         (!needs_secret && needs_text && argument.secret, "not be `secret`"),
         // The operator does not type a saved key, so the grant is the only consent.
         (role == StoreKey && !may_reveal, "come with the permission `remote-secrets`"),
+        (role == AttributeValue && !is_single_value, "be one text or integer, and not `secret`"),
         (role == NewHost && !argument.new_hosts, "be `new-hosts`"),
         (role == Confirmation && argument.default.is_some(), "have no default"),
     ];
@@ -191,6 +195,7 @@ mod tests {
             (json!({"roles": ["no-auth"]}), "be a flag"),
             (json!({"roles": ["only-reads"], "kind": "flag", "tunable": true}), "not be `tunable`"),
             (json!({"roles": ["maintenance-time"]}), "be a duration"),
+            (json!({"roles": ["attribute-value"], "secret": true}), "not `secret`"),
             (json!({"roles": ["identifier"], "kind": "file"}), "be a text"),
             (json!({"roles": ["service"]}), "be a `program`"),
             (json!({"roles": ["conf-dir", "identifier"]}), "no other role"),

@@ -3,7 +3,7 @@
 //!
 //! Values are JSON text, since a parsed float could come back from the journal with another last
 //! digit.
-use crate::{AttributeResult, bean_pattern::BeanPattern};
+use crate::{bean_pattern::BeanPattern, bean_secrets::why_withheld};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -27,8 +27,10 @@ pub struct AttributeWrite {
 /// The meaning of the value that an attribute has after a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadBack {
-    /// The attribute has the new value, or Cassandra's form of it.
+    /// The attribute has the new value, or a text that may be Cassandra's spelling of it.
     Applied,
+    /// The attribute has a third number. Cassandra may have rounded the new one, or have restarted.
+    OtherNumber,
     /// The attribute has its old text, which may be Cassandra's spelling of the new one.
     SameText,
     /// The attribute has its old number or boolean.
@@ -46,7 +48,7 @@ pub(crate) fn check_writable(bean: &str, attribute: &str) -> Result<(), &'static
         Err("an attribute's name of letters and digits, without wildcards")
     } else if !bean.starts_with(OWN_DOMAINS) || BeanPattern::parse(bean).is_err() {
         Err("one of Cassandra's own beans, such as org.apache.cassandra.db:type=Tables,*")
-    } else if AttributeResult::withheld(bean, attribute).is_some() {
+    } else if why_withheld(bean, attribute).is_some() {
         Err("an attribute that quorate may read, since the journal keeps its values")
     } else {
         Ok(())
@@ -107,12 +109,12 @@ impl AttributeWrite {
         let value = self.value();
         // A `float` keeps only seven digits.
         let short = |value: &Value| value.as_f64().map(|number| number as f32);
-        if *after == value || after != before || after.is_f64() && short(after) == short(&value) {
-            ReadBack::Applied
-        } else if after.is_string() {
-            ReadBack::SameText
-        } else {
-            ReadBack::Unchanged
+        let is_new = *after == value || after.is_f64() && short(after) == short(&value);
+        match (is_new, after == before, after.is_string()) {
+            (true, _, _) | (false, false, true) => ReadBack::Applied,
+            (false, false, false) => ReadBack::OtherNumber,
+            (false, true, true) => ReadBack::SameText,
+            (false, true, false) => ReadBack::Unchanged,
         }
     }
 }
@@ -180,7 +182,7 @@ mod tests {
     fn read_back_finds_an_ignored_value() {
         for (before, value, after, expected) in [
             (json!(1), json!(1), json!(1), ReadBack::Applied),
-            (json!(1), json!(9), json!(8), ReadBack::Applied),
+            (json!(1), json!(9), json!(8), ReadBack::OtherNumber),
             (json!(1.0), json!(1), json!(1.0), ReadBack::Applied),
             (json!(1), json!(9), json!(1), ReadBack::Unchanged),
             (json!(false), json!(true), json!(false), ReadBack::Unchanged),

@@ -1,4 +1,5 @@
 //! Keeps the secrets in MBeans from plugins, and so from the journal.
+use crate::bean_pattern::BeanPattern;
 use serde_json::Value;
 
 const MASK: &str = "***";
@@ -23,8 +24,20 @@ fn has_any(text: &str, parts: &[&str]) -> bool {
 }
 
 /// Returns `true` if an attribute or a member of this name may hold a secret.
-pub(crate) fn is_secret_name(name: &str) -> bool {
+fn is_secret_name(name: &str) -> bool {
     has_any(name, &SECRET_MEMBERS)
+}
+
+/// Returns the reason why an attribute must not be asked of a node, if there is one.
+pub(crate) fn why_withheld(bean: &str, attribute: &str) -> Option<&'static str> {
+    let metric = BeanPattern::parse(bean).ok().and_then(|bean| bean.property("name"));
+    // These getters of Cassandra return what has happened since anybody last called them.
+    let resets = ["AndResetStats", "RecentValues"].contains(&attribute)
+        || metric.into_iter().chain([attribute]).any(|name| name.starts_with("RecentBloomFilter"));
+    if resets {
+        return Some("reading it would reset it for your monitoring");
+    }
+    is_secret_name(attribute).then_some("it may hold a secret")
 }
 
 /// Replaces the parts of an attribute's value that may be secret.

@@ -6,16 +6,16 @@ use crate::{
 use quorate_ring::NodeId;
 use std::collections::BTreeMap;
 
-/// The attributes that each node has changed, by their bean and name. They outlast retries.
+/// The attributes that each node was to set, by their bean and name. They outlast retries.
 #[derive(Clone, Debug, Default)]
 pub struct ChangedAttributes(BTreeMap<NodeId, BTreeMap<(String, String), ChangedAttribute>>);
 
-/// An attribute that a job has set, or may have set.
+/// An attribute for which a job has journalled a write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangedAttribute {
     /// The latest write.
     pub write: AttributeWrite,
-    /// The value before the first write, as JSON.
+    /// The value before the first write, as an operator would type it.
     pub before: String,
     /// The state after the writes that have an answer.
     state: ChangeState,
@@ -24,14 +24,14 @@ pub struct ChangedAttribute {
 }
 
 impl ChangedAttribute {
-    /// Returns `false` if the attribute only may have another value than before the job.
-    pub fn is_certain(&self) -> bool {
-        self.state == ChangeState::Made
+    /// Returns `false` if the attribute is known to have its value from before the job.
+    pub fn may_differ(&self) -> bool {
+        self.has_open_write || self.state != ChangeState::Absent
     }
 
-    /// Returns the old value as an operator would type it.
-    pub fn before_text(&self) -> String {
-        plain_text(&self.before)
+    /// Returns `true` if the attribute was read back with another value than before the job.
+    pub fn is_certain(&self) -> bool {
+        self.state == ChangeState::Made
     }
 }
 
@@ -45,33 +45,36 @@ impl ChangedAttributes {
         if let CallAnswer::WriteIntent(before) = answer {
             let changed = attributes.entry(key).or_insert_with(|| ChangedAttribute {
                 write: write.clone(),
-                before: before.clone(),
+                before: plain_text(before),
                 state: ChangeState::Absent,
                 has_open_write: false,
             });
-            // An attempt that timed out has left its write without an answer.
-            if changed.has_open_write {
-                changed.state = changed.state.max(ChangeState::Possible);
-            }
             (changed.write, changed.has_open_write) = (write.clone(), true);
             return;
         }
         let Some(changed) = attributes.get_mut(&key) else { return };
         if let CallAnswer::Jmx(Ok(JmxAnswer::Written { after, .. })) = answer {
-            let is_back = *after == changed.before;
+            let is_back = plain_text(after) == changed.before;
             changed.state = if is_back { ChangeState::Absent } else { ChangeState::Made };
         } else if matches!(answer, CallAnswer::Jmx(Err(error)) if error.is_lost()) {
             changed.state = changed.state.max(ChangeState::Possible);
         }
         changed.has_open_write = false;
-        if changed.state == ChangeState::Absent {
-            attributes.remove(&key);
+    }
+
+    /// Adds the start of a run. The open writes of the node's earlier runs get no answer any more.
+    pub(crate) fn begin_run(&mut self, node: NodeId) {
+        for changed in self.0.get_mut(&node).into_iter().flat_map(BTreeMap::values_mut) {
+            if std::mem::take(&mut changed.has_open_write) {
+                changed.state = changed.state.max(ChangeState::Possible);
+            }
         }
     }
 
-    /// Returns each node with a change, and its attributes.
+    /// Returns each node that may have a change, with all attributes that it was to set.
     pub fn by_node(&self) -> impl Iterator<Item = (NodeId, Vec<&ChangedAttribute>)> {
-        let changed = self.0.iter().filter(|(_, attributes)| !attributes.is_empty());
+        let changed =
+            self.0.iter().filter(|(_, all)| all.values().any(ChangedAttribute::may_differ));
         changed.map(|(node, attributes)| (*node, attributes.values().collect()))
     }
 }
@@ -81,11 +84,14 @@ mod tests {
     use super::*;
     use crate::{CallError, JmxCall, JmxRequest};
 
+    /// Stands for the start of another attempt.
+    const NEW_RUN: CallAnswer = CallAnswer::Now(0);
+
     #[test]
     fn keeps_the_first_old_value_of_each_possible_change() {
         let bean = "org.apache.cassandra.db:type=A".into();
         let write = AttributeWrite { bean, attribute: "Size".into(), json: "2".into() };
-        let request = CallRequest::Jmx(JmxCall::new(JmxRequest::Set(write), "").unwrap());
+        let request = CallRequest::Jmx(JmxCall::new(JmxRequest::Set(write), "{}").unwrap());
         let intent = |before: &str| CallAnswer::WriteIntent(before.into());
         let done = |after: &str| {
             CallAnswer::Jmx(Ok(JmxAnswer::Written { before: String::new(), after: after.into() }))
@@ -98,13 +104,19 @@ mod tests {
             (vec![intent("1"), refused()], None),
             (vec![intent("1"), done("2")], Some(true)),
             (vec![intent("1"), lost(), refused()], Some(false)),
-            (vec![intent("1"), intent("2"), refused()], Some(false)),
+            (vec![intent("1"), NEW_RUN, refused()], Some(false)),
+            (vec![intent("1"), NEW_RUN, intent("2"), refused()], Some(false)),
             (vec![intent("1"), lost(), intent("2"), done("2")], Some(true)),
             (vec![intent("1"), done("2"), intent("2"), refused()], Some(true)),
             (vec![intent("1"), done("2"), intent("2"), done("1")], None),
         ] {
             let mut changes = ChangedAttributes::default();
-            answers.iter().for_each(|answer| changes.apply(NodeId(0), &request, answer));
+            for answer in &answers {
+                match *answer == NEW_RUN {
+                    true => changes.begin_run(NodeId(0)),
+                    false => changes.apply(NodeId(0), &request, answer),
+                }
+            }
             let found =
                 changes.by_node().next().map(|(_, all)| (&*all[0].before, all[0].is_certain()));
             assert_eq!(found, is_certain.map(|is_certain| ("1", is_certain)), "{answers:?}");

@@ -2,7 +2,7 @@
 use crate::{
     AttributeWrite,
     bean_pattern::BeanPattern,
-    bean_secrets::{is_secret_name, mask_secrets},
+    bean_secrets::{mask_secrets, why_withheld},
 };
 use core::fmt;
 use quorate_contract::{JmxOperation, JmxOptions, wishes};
@@ -256,20 +256,7 @@ impl AttributeResult {
 
     /// Returns the result for an attribute that must not be asked of a node; `None` for any other.
     pub fn withheld(bean: &str, attribute: &str) -> Option<Self> {
-        let metric = BeanPattern::parse(bean).ok().and_then(|bean| bean.property("name"));
-        // These getters of Cassandra return what has happened since anybody last called them.
-        let resets = ["AndResetStats", "RecentValues"].contains(&attribute)
-            || metric
-                .into_iter()
-                .chain([attribute])
-                .any(|name| name.starts_with("RecentBloomFilter"));
-        let why = if resets {
-            "reading it would reset it for your monitoring"
-        } else if is_secret_name(attribute) {
-            "it may hold a secret"
-        } else {
-            return None;
-        };
+        let why = why_withheld(bean, attribute)?;
         Some(Self::error("withheld", bean, attribute, why))
     }
 }

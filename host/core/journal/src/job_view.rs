@@ -317,6 +317,9 @@ impl JobView {
         self.job.apply(transition, at)?;
         self.notes.apply(&self.job, transition);
         self.results.apply(transition);
+        if let Transition::Started { node, .. } = transition {
+            self.attributes.begin_run(*node);
+        }
         self.forget_ended_streams(at);
         self.notices.set_halted(self.job.paused().is_some() || self.job.stopping().is_some(), at);
         if let Transition::Proposed(proposed) = transition {

@@ -14,6 +14,7 @@ mod backup_call;
 mod bean_pattern;
 mod bean_secrets;
 mod block_steps;
+mod byte_encodings;
 mod changed_attributes;
 mod component_replacement;
 pub mod coverage;

@@ -1,9 +1,9 @@
-//! Turns the `undo` notes of a job's nodes, and the JMX attributes that it has set, into the commands
-//! that `show` prints.
+//! Turns the `undo` notes of a job's nodes, and the JMX attributes that it has set, into the
+//! commands that `show` prints.
 use crate::plural::counted;
-use quorate_journal::{ChangedAttribute, JobView, ResultNote, StoredSpec};
-use quorate_spec::{ArgumentValue, Spec};
+use quorate_journal::{ArgumentRole, ChangedAttribute, JobView, ResultNote, StoredSpec};
 use serde::Serialize;
+use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Write,
@@ -30,7 +30,7 @@ pub struct UndoCommand<'a> {
 struct OldAttribute<'a> {
     bean: &'a str,
     attribute: &'a str,
-    before: String,
+    before: &'a str,
 }
 
 /// The undo of one node.
@@ -71,8 +71,8 @@ pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     }
     // A command's own note knows more than the values do.
     for (node, changes) in view.attributes.by_node().filter(|(node, _)| !noted.contains(node)) {
-        let nodes = groups.entry(attribute_undo(spec, &changes)).or_default();
-        nodes.push(view.key(node).0.clone());
+        let undo = attribute_undo(view, &changes, spec.arguments.keys().cloned().collect());
+        groups.entry(undo).or_default().push(view.key(node).0.clone());
     }
     // The other seeds of a request without a saved cluster may belong to other clusters.
     let has_one_ring = spec.cluster.is_some() || spec.targets.seeds.len() == 1;
@@ -87,46 +87,54 @@ pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     commands.collect()
 }
 
-/// Undoes the writes of one node with the job's own command, if one argument has given all their
-/// values and they all had one old value. Otherwise it lists the old values.
-fn attribute_undo<'a>(spec: &Spec, changes: &[&'a ChangedAttribute]) -> NodeUndo<'a> {
-    let attributes = Vec::from_iter(changes.iter().map(|change| OldAttribute {
+/// Undoes the writes of one node with the job's own command, or else lists the old values.
+fn attribute_undo<'a>(
+    view: &JobView,
+    written: &[&'a ChangedAttribute],
+    keep: Vec<String>,
+) -> NodeUndo<'a> {
+    let changes = || written.iter().copied().filter(|change| change.may_differ());
+    let attributes = Vec::from_iter(changes().map(|change| OldAttribute {
         bean: &change.write.bean,
         attribute: &change.write.attribute,
-        before: change.before_text(),
+        before: &change.before,
     }));
-    let certain = changes.iter().all(|change| change.is_certain());
-    let values = BTreeSet::from_iter(
-        changes.iter().map(|change| (change.before_text(), change.write.value_text())),
-    );
-    if let [(before, value)] = &Vec::from_iter(values)[..]
-        && !before.is_empty()
-        && let Some(name) = only_argument_with(spec, value)
-    {
-        return NodeUndo {
-            certain,
-            arguments: [(name.clone(), vec![before.clone()])].into(),
-            keep: spec.arguments.keys().cloned().collect(),
-            text: "runs the command again with the old value".into(),
-            attributes,
-        };
+    let certain = changes().all(ChangedAttribute::is_certain);
+    if let Some(arguments) = undo_argument(view, written) {
+        return NodeUndo { certain, arguments, keep, text: String::new(), attributes };
     }
-    let shown = changes.iter().take(MAX_SHOWN_ATTRIBUTES);
-    let mut old = Vec::from_iter(
-        shown.map(|change| format!("{} was {}", change.write.scope_entry(), change.before)),
-    );
-    if changes.len() > old.len() {
-        old.push(format!("`--output json` has {} more", changes.len() - old.len()));
+    let shown = changes().take(MAX_SHOWN_ATTRIBUTES);
+    let mut old = Vec::from_iter(shown.map(|change| {
+        format!(
+            "{} was {}",
+            change.write.scope_entry(),
+            change.before.replace(char::is_control, " ")
+        )
+    }));
+    if attributes.len() > old.len() {
+        old.push(format!("`--output json` has {} more", attributes.len() - old.len()));
     }
-    let text = format!("set the old values, or restart Cassandra: {}", old.join("; "));
+    let text = format!("{}; a restart resets what the job has not saved", old.join("; "));
     NodeUndo { certain, text, attributes, ..NodeUndo::default() }
 }
 
-fn only_argument_with<'a>(spec: &'a Spec, value: &str) -> Option<&'a String> {
-    let has_value =
-        |given: &ArgumentValue| matches!(given, ArgumentValue::Texts(texts) if *texts == [value]);
-    let mut names = spec.arguments.iter().filter(|(_, given)| has_value(given));
-    names.next().filter(|_| names.next().is_none()).map(|(name, _)| name)
+/// Returns the argument with the role `attribute-value` and the old value, if that fits all
+/// attributes that another run would set.
+fn undo_argument(
+    view: &JobView,
+    written: &[&ChangedAttribute],
+) -> Option<BTreeMap<String, Vec<String>>> {
+    let (command, before) = (&view.definition.command, &written.first()?.before);
+    let name = command.roles().argument(ArgumentRole::AttributeValue)?.to_owned();
+    // A run that has ended early has not read the old values of all the tables that a list names.
+    let has_all = command
+        .arguments
+        .values()
+        .flat_map(Value::as_array)
+        .all(|list| list.len() <= written.len());
+    let is_one_value = written.iter().all(|change| change.before == *before);
+    let is_typable = !before.is_empty() && !before.contains(char::is_control);
+    (has_all && is_one_value && is_typable).then(|| [(name, vec![before.clone()])].into())
 }
 
 /// Returns the lines for the header of `show`. Each command has a line of its own.

@@ -122,7 +122,7 @@ impl Driver {
         let RunStart { stubs_version: _, seed, now_ms, node: facts, settings } = start;
         let timeout_ms = settings
             .map_or(self.scheduler.job().policy().timeout_ms, |settings| settings.timeout_ms);
-        let (outputs, is_sleeping) = (calls.outputs(), calls.sleep_signal());
+        let (outputs, is_waiting) = (calls.outputs(), calls.wait_signal());
         let (target_index, target_count) = self.scheduler.job().place_in_stage(node);
         let runs_once = self.scheduler.job().stage().is_some_and(|stage| stage.planned.once);
         let input = RunInput {
@@ -199,7 +199,7 @@ impl Driver {
             let _ =
                 messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown, result });
         });
-        self.handles.insert(node, (handle, outputs, is_sleeping));
+        self.handles.insert(node, (handle, outputs, is_waiting));
     }
 
     /// Returns the guard that closes a node's connection after its run. Returns `None` if a poll,
@@ -362,17 +362,17 @@ impl Driver {
     }
 
     /// Aborts a run that has timed out, once its action has had time to end and report that. A
-    /// run that sleeps has no action.
+    /// run that sleeps or waits has no action.
     pub(super) fn cancel_run(&mut self, node: NodeId) {
         self.health_waiters.remove(&node);
         self.grant_waiters.remove(&node);
-        if let Some((run, outputs, mut is_sleeping)) = self.handles.remove(&node) {
+        if let Some((run, outputs, mut is_waiting)) = self.handles.remove(&node) {
             self.cancelled_runs.insert(node, run.clone());
             let messages = self.messages.clone();
             tokio::spawn(async move {
                 tokio::select! {
                     () = outputs.wait_unblocked_for(EXIT_GRACE + EXIT_GRACE / 3) => {}
-                    Ok(()) = async { is_sleeping.wait_for(|sleeps| *sleeps).await.map(drop) } => {}
+                    Ok(()) = async { is_waiting.wait_for(|waits| *waits).await.map(drop) } => {}
                     // The loop is over, and all runs with it.
                     () = messages.closed() => {}
                 }

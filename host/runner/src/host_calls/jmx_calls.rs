@@ -175,10 +175,12 @@ impl WriteAttempt<'_> {
             None => CallError::Lost(format!("cannot read back `{}`: {error}", self.call)),
         })?;
         match (self.write.judge(&before, &after), silence) {
-            (ReadBack::Applied, _) | (ReadBack::SameText, None) => {
+            (ReadBack::Applied, _) | (ReadBack::OtherNumber | ReadBack::SameText, None) => {
                 Ok(JmxAnswer::Written { before: before.to_string(), after: after.to_string() })
             }
-            (ReadBack::SameText | ReadBack::Unchanged, Some(why)) => Err(lost(self.call, why)),
+            (ReadBack::OtherNumber | ReadBack::SameText | ReadBack::Unchanged, Some(why)) => {
+                Err(lost(self.call, why))
+            }
             (ReadBack::Unchanged, None) => {
                 Err(self.error("not-applied", format!("Cassandra still shows {after}")))
             }

@@ -158,11 +158,13 @@ async fn interrupted_write_is_read_back_and_never_sent_again() {
     assert_eq!(env.drive().await, Ok(Some(JobEnd::Completed)));
     assert_eq!(answers.lock().unwrap().pop(), Some(written));
 
-    // This time, the crash came before the write had left.
-    crash_after(&mut env, "write-intent");
-    *cluster.size.lock().unwrap() = json!(1);
-    assert_ne!(env.drive().await, Ok(Some(JobEnd::Completed)));
-    assert!(answers.lock().unwrap().pop().unwrap()["Err"]["lost"].is_string());
+    // This time, the crash came before the write had left. A restart has brought the value 64.
+    for size in [1, 64] {
+        crash_after(&mut env, "write-intent");
+        *cluster.size.lock().unwrap() = json!(size);
+        assert_ne!(env.drive().await, Ok(Some(JobEnd::Completed)));
+        assert!(answers.lock().unwrap().pop().unwrap()["Err"]["lost"].is_string());
+    }
     assert_eq!(write_count(&cluster), 1);
 }
 

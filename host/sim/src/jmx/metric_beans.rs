@@ -1,10 +1,13 @@
 //! Some of Cassandra's metrics and of the JVM's beans, with the figures that nodetool prints.
 use super::java_value::Java;
-use super::{operations::TABLE_PREFIX, setters::USUAL_COMPACTION};
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
 use crate::stored_rows::{live_bytes, live_sstable_count};
 use std::collections::BTreeSet;
+
+pub(super) const TABLE_PREFIX: &str = "org.apache.cassandra.db:type=Tables,keyspace=";
+/// The value of `CompactionParametersJson` that a table has until it is set.
+const USUAL_COMPACTION: &str = r#"{"class":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","max_threshold":"32","min_threshold":"4"}"#;
 
 /// A bean's name and its attributes.
 pub(super) type Bean = (String, Vec<(&'static str, Java)>);

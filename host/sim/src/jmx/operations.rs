@@ -5,13 +5,13 @@ use std::path::Path;
 use super::bean_server::STORAGE;
 use super::java_classes::NO_SUCH_BEAN;
 use super::java_value::{Answer, Exception, Java};
+use super::metric_beans::TABLE_PREFIX;
 use crate::nodetool::{NodetoolFault, sstable_commands};
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 use crate::sstableloader;
 
 const REPAIRS: &str = "org.apache.cassandra.db:type=RepairService";
-pub(super) const TABLE_PREFIX: &str = "org.apache.cassandra.db:type=Tables,keyspace=";
 
 /// Returns `None` for any other operation, and for one that the node's release lacks.
 pub(super) async fn invoke(

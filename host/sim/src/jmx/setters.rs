@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use super::bean_server::{PROXY, STORAGE};
 use super::java_classes::NO_SUCH_ATTRIBUTE;
 use super::java_value::{Answer, Exception, Java};
-use super::operations::{TABLE_PREFIX, begin};
+use super::metric_beans::TABLE_PREFIX;
+use super::operations::begin;
 use crate::shared_state::World;
 use crate::sim_spec::SimRelease;
 
@@ -29,9 +30,6 @@ const STRATEGIES: [(&str, SimRelease, &str); 4] = [
         "base_shard_count min_sstable_size scaling_parameters sstable_growth target_sstable_size",
     ),
 ];
-
-/// The value of `CompactionParametersJson` that a table has until it is set.
-pub(super) const USUAL_COMPACTION: &str = r#"{"class":"org.apache.cassandra.db.compaction.SizeTieredCompactionStrategy","max_threshold":"32","min_threshold":"4"}"#;
 
 /// Sets an attribute that exists. A test can hold the step `set-attribute` before its effect, and
 /// `attribute-set` after it.

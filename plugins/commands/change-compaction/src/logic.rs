@@ -107,10 +107,10 @@ fn has_options(shown: &CompactionOptions, wanted: &CompactionOptions) -> bool {
 
 fn run_script<H: Host + Script>(node: &Node<H>, request: &Request) -> Result<Finished, Failure> {
     let lines = SCRIPT_PARTS.iter().flat_map(|part| part.split_inclusive('\n'));
-    let text = String::from_iter(lines.filter(|line| !line.starts_with(". ./")));
+    let body = String::from_iter(lines.filter(|line| !line.starts_with(". ./")));
     let word = |is_on: bool| if is_on { "yes" } else { "no" };
     let finished = node
-        .script(text, [NODETOOL_CALL])
+        .script(format!("# C* impact: load\n{body}"), [NODETOOL_CALL])
         .titled("change-compaction")
         .timeout_ms(node.context().timeout_ms)
         .env("TABLE", request.tables.join("\n"))

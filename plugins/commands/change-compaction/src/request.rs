@@ -20,7 +20,6 @@ pub(crate) struct Request {
     /// Each as `KEYSPACE.TABLE`.
     pub(crate) tables: Vec<String>,
     pub(crate) options: CompactionOptions,
-    /// The options as they were typed, by which `show` finds the flag for an undo.
     pub(crate) options_json: String,
     pub(crate) jmxterm_jar: Option<String>,
     pub(crate) compact_flags: String,
@@ -43,7 +42,9 @@ pub fn manifest() -> Manifest {
             Argument { required: true, repeated: true, ..names("table", "Table to change") }
                 .with_value_name("KS.TABLE"),
             names("keyspace-name", "Only this keyspace").hidden(),
-            Argument { required: true, ..text(OPTIONS_FLAG, options) }.with_value_name("JSON"),
+            Argument { required: true, ..text(OPTIONS_FLAG, options) }
+                .with_role(ArgumentRole::AttributeValue)
+                .with_value_name("JSON"),
             text(JAR_FLAG, "Use this jmxterm jar on the nodes, where quorate cannot reach JMX")
                 .with_value_name("PATH"),
             text("major-compaction-flags", "Flags for nodetool compact, such as -s")

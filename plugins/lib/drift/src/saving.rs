@@ -1,8 +1,8 @@
 //! Decides which running values may be saved in cassandra.yaml without a restart.
 //!
 //! No start shows whether Cassandra can read such a value. So the file gets Cassandra's own
-//! spelling of it, and only if the checks of a start would pass. Those are stricter than the setters
-//! for the keys of this module, which come from `DatabaseDescriptor` and `GuardrailsOptions`.
+//! spelling of it, and only if the checks of a start would pass. Those are stricter than the
+//! setters for the keys of this module. See `DatabaseDescriptor` and `GuardrailsOptions`.
 use crate::{
     configuration::NO_SETTINGS_TABLE,
     units::{normalize, quantity},
@@ -42,9 +42,32 @@ const LINKED_KEYS: [[&str; 2]; 3] = [
     ],
 ];
 
+/// The beginnings of the keys that only a restart can prove.
+const UNSAVABLE: [&str; 11] = [
+    // Their rows do not follow their setters, or show another value than the file had.
+    "counter_cache_size",
+    "disk_access_mode",
+    "key_cache_size",
+    "row_cache_size",
+    // A start compares them with other settings or with defaults, which their setters do not.
+    "coordinator_read_size_",
+    "local_read_size_",
+    "native_transport_max_request_data_in_flight",
+    "row_index_read_size_",
+    "sai_sstable_indexes_per_query_",
+    INEXACT_NAMES[0],
+    INEXACT_NAMES[1],
+];
+
+/// Older names that count the system's keyspaces and tables too, unlike the newer ones.
+const INEXACT_NAMES: [&str; 2] = ["keyspace_count_warn_threshold", "table_count_warn_threshold"];
+
 /// Returns `true` if quorate can read the key's running value, and that value names no code.
 pub fn is_savable(key: &str) -> bool {
-    key == AUDIT_LOG || !key.contains('.') && !may_run_code(key)
+    let exact = other_names(key).into_iter().filter(|name| !INEXACT_NAMES.contains(name));
+    let is_excluded =
+        exact.chain([key]).any(|name| UNSAVABLE.iter().any(|start| name.starts_with(start)));
+    key == AUDIT_LOG || !key.contains('.') && !may_run_code(key) && !is_excluded
 }
 
 /// The values with which a node's Cassandra runs, for some settings that are to be saved.
@@ -88,8 +111,8 @@ impl RunningSettings {
     /// Compares each value with the running one. Returns the edits that `yaml` needs to have them.
     ///
     /// # Errors
-    /// Code `not-applied`: Cassandra runs with another value. Code `refused`: it does not show a value,
-    /// or may not start with the edits.
+    /// Code `not-applied`: Cassandra runs with another value. Code `refused`: it does not show a
+    /// value, or may not start with the edits.
     pub fn edits_to_save(
         &self,
         yaml: &Yaml,
@@ -106,6 +129,12 @@ impl RunningSettings {
             if !is_same(name, &normalize(key, wanted), &running) {
                 let why = format!("Cassandra runs with {name} {row}, not {wanted}: apply it first");
                 return Err(Failure::new("not-applied", why));
+            }
+            let is_inexact = |old: &&str| INEXACT_NAMES.contains(old) && yaml.has(old);
+            if let Some(old) = other_names(name).into_iter().find(is_inexact) {
+                return Err(refused(format!(
+                    "the file has {old}, which counts differently from {name}; replace it with `quorate configure`"
+                )));
             }
             let has_it = |name: &str| {
                 file_value(yaml, name).text().is_some_and(|saved| is_same(name, saved, &running))
@@ -141,8 +170,8 @@ fn yaml_spelling(key: &str, row: &str) -> Result<String, Failure> {
     if number.parse::<u64>().is_ok() || is_decimal || is_word(row) || items.is_some_and(is_list) {
         return Ok(row.into());
     }
-    // Cassandra prints `2.5E7B/s` after it has converted megabits, but reads only whole numbers.
-    quantity(key, row).ok_or_else(|| {
+    // Cassandra may print a rate such as `2.5E7B/s`, but reads only a whole number with a unit.
+    quantity(key, row).filter(|rate| rate.ends_with("/s")).ok_or_else(|| {
         refused(format!("cannot save {key} {row} without a restart; use `quorate configure`"))
     })
 }
@@ -152,6 +181,8 @@ fn check_linked_keys(yaml: &Yaml, key: &str, saved: &[&str]) -> Result<(), Failu
     let levels = [("_warn_threshold", "_fail_threshold"), ("_fail_threshold", "_warn_threshold")];
     let other_level =
         levels.iter().find_map(|(own, other)| Some(format!("{}{other}", key.strip_suffix(own)?)));
+    // The limits of batches are no guardrail.
+    let other_level = other_level.filter(|_| !key.starts_with("batch_size_"));
     let listed = LINKED_KEYS.iter().filter(|pair| pair.contains(&key)).flatten().copied();
     let is_in_file =
         |name: &str| yaml.has(name) || other_names(name).iter().any(|old| yaml.has(old));

@@ -92,12 +92,24 @@ fn value_that_would_prevent_a_start_is_refused() {
         ("", "concurrent_validations=3", false),
         ("", "concurrent_validations=3;concurrent_compactors=3", true),
         ("", "tables_warn_threshold=100", true),
+        ("table_count_warn_threshold: 100", "tables_warn_threshold=100", false),
+        ("batch_size_fail_threshold: 50KiB", "batch_size_warn_threshold=9KiB", true),
+        ("", "compaction_throughput=0.0MiB/s", false),
         ("tables_fail_threshold: 20", "tables_warn_threshold=100", false),
         ("tables_fail_threshold: 20", "tables_warn_threshold=100;tables_fail_threshold=200", true),
         ("", "minimum_replication_factor_fail_threshold=3", false),
     ] {
         assert_eq!(save(file, running, running), if is_saved { running } else { "refused" });
     }
+}
+
+#[test]
+fn keys_that_only_a_restart_can_prove_are_not_savable() {
+    let keys = "key_cache_size_in_mb disk_access_mode local_read_size_fail_threshold \
+        native_transport_max_concurrent_requests_in_bytes_per_ip table_count_warn_threshold \
+        sai_sstable_indexes_per_query_fail_threshold";
+    assert_eq!(keys.split(' ').find(|key| is_savable(key)), None);
+    assert!(is_savable("tables_warn_threshold") && is_savable("key_cache_save_period"));
 }
 
 #[test]

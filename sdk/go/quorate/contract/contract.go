@@ -255,6 +255,10 @@ const ArgumentRoleMakesCopy = "makes-copy"
 // names a cluster in its token's scope, and the server fills in its `cluster_name`.
 const ArgumentRoleSourceCluster = "source-cluster"
 
+// The value that the command gives its attributes through `jmx-write`. The same command with
+// their old value undoes the job, so `show` prints that line.
+const ArgumentRoleAttributeValue = "attribute-value"
+
 // The new state of a backup.
 type BackupChange string
 

@@ -10,6 +10,7 @@ const THROUGHPUT: &str = "CompactionThroughputMbPerSec";
 #[derive(Arguments)]
 pub struct Flags {
     /// The new limit, in MiB/s.
+    #[argument(role = AttributeValue)]
     pub mib: i64,
 }
 

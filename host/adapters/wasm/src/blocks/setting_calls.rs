@@ -1,4 +1,4 @@
-//! The checks of a call of `settings`, `settings-change` or `settings-save` against its grant and limits.
+//! The checks of a call that reads, edits or saves settings, against its grant and limits.
 use quorate_confedit::Yaml;
 use quorate_lifecycle::{
     setting_access::{covers, is_plain_value, may_run_code},

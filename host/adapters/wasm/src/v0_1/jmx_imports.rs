@@ -88,7 +88,7 @@ impl jmx_write::Host for GuestState {
         let is_dry_run_stage = self.is_dry_run_stage;
         let checked = || {
             let entry = write.scope_entry();
-            let call = JmxCall::new(JmxRequest::Set(write), "")?;
+            let call = JmxCall::new(JmxRequest::Set(write), "{}")?;
             rules.map_or(Ok(()), |rules| rules.check_listed(Scope::WritableAttributes, &entry))?;
             if is_dry_run_stage {
                 let why = "a stage in `dry-run-stages` cannot set an attribute";

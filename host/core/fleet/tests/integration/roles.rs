@@ -190,7 +190,7 @@ const WITHOUT_GRANT: [(&str, &str); 14] = [
     ("--service --conf-dir --store", "The value is the operator's, and using it needs an import."),
     ("--store-key", "A manifest with it is invalid without the permission `remote-secrets`."),
     ("--keyspaces --narrows-scope --excluded-tables", "They only make a job count for less."),
-    ("--never-saved --json-output", "They relax no check."),
+    ("--never-saved --json-output --attribute-value", "They relax no check."),
     ("--dead-node --new-host --chooses-seeds", "The cluster names its commands for self-healing."),
     ("--saved-name --cluster-name --settings --source-cluster", "The operator gives the value."),
     ("--admin --admin-password --no-auth", "They apply to a new cluster, which the screen shows."),
