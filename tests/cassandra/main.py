@@ -19,6 +19,7 @@ import discovery
 import drills
 import emergencies
 import gates
+import live_changes
 import logins
 import lookout
 import membership
@@ -54,6 +55,7 @@ NIGHTLY += second_tries.LONG
 NIGHTLY += old_data.LONG + repairs.LONG
 NIGHTLY += restore_indexes.LONG + drills.LONG + roll_backs.LONG + restore_history.LONG
 NIGHTLY += dead_nodes.LONG + own_plugins.LONG + emergencies.LONG + reports.LONG
+NIGHTLY += live_changes.LONG
 NIGHTLY += start_checks.LONG + verification.LONG
 NIGHTLY += metadata_service.LONG
 # Those of one shape share a cluster, in this order.
