@@ -85,11 +85,11 @@ async fn refusals_change_nothing_and_name_their_cure() {
 async fn tables_with_different_options_get_a_list_of_them() {
     let env = TestEnv::small(SimRelease::V4_1_9, 1).await;
     env.run_job("change-compaction", &flags(LEVELED)).await.code(0);
-    let both = [&flags(LEVELED)[..], &["--table", "system.local"]].concat();
+    let both = [&flags(LEVELED)[..], &["--table", "shop.customers"]].concat();
     env.run_job("change-compaction", &both).await.code(0);
     let shown =
         env.run_cli(&["show", "last"]).await.code(0).assert_stdout("undo     by hand on 1 node");
     let undo = shown.out.lines().find(|line| line.starts_with("undo")).unwrap();
-    assert!(undo.contains("table=local was {") && !undo.contains("table=orders"), "{undo}");
+    assert!(undo.contains("table=customers was {") && !undo.contains("table=orders"), "{undo}");
     env.shutdown_unharmed().await;
 }

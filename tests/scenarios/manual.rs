@@ -475,7 +475,7 @@ async fn change_a_running_node() {
         })
     };
     assert!(is_saved("compaction_throughput: 16MiB/s"));
-    reader.prepare("quorate throttle -c prod --mib 64").await;
+    reader.prepare("quorate throttle --mib 64 --cluster prod").await;
     assert!(is_saved("compaction_throughput: 64MiB/s"));
     let tested = reader.prepare("quorate plugin test plugin.wasm -- --mib 16").await;
     tested.assert_stdout("compaction_throughput=16MiB/s: write /etc/cassandra/cassandra.yaml");

@@ -34,6 +34,8 @@ mod cql_port;
 mod driver_link;
 pub(crate) mod file_script;
 mod jmx_calls;
+mod jmx_errors;
+mod jmx_write;
 mod job_copy_check;
 pub(crate) mod login_slot;
 mod machine_calls;

@@ -6,6 +6,7 @@
 use crate::{bean_pattern::BeanPattern, bean_secrets::why_withheld};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// The start of the domain of each of Cassandra's own beans.
 const OWN_DOMAINS: &str = "org.apache.cassandra.";
@@ -63,7 +64,7 @@ impl AttributeWrite {
 
     /// Returns the new value as an operator would type it.
     pub fn value_text(&self) -> String {
-        plain_text(&self.json)
+        serde_json::from_str(&self.json).unwrap_or_else(|_| self.json.clone())
     }
 
     /// Returns the entry of `writable-attributes` that would allow exactly this write.
@@ -110,7 +111,8 @@ impl AttributeWrite {
         // A `float` keeps only seven digits.
         let short = |value: &Value| value.as_f64().map(|number| number as f32);
         let is_new = *after == value || after.is_f64() && short(after) == short(&value);
-        match (is_new, after == before, after.is_string()) {
+        let is_old = comparable_text(&after.to_string()) == comparable_text(&before.to_string());
+        match (is_new, is_old, after.is_string()) {
             (true, _, _) | (false, false, true) => ReadBack::Applied,
             (false, false, false) => ReadBack::OtherNumber,
             (false, true, true) => ReadBack::SameText,
@@ -128,9 +130,12 @@ pub(crate) fn split_scope_entry(entry: &str) -> Option<(&str, &str)> {
     entry.split_once(" of ").map(|(attribute, bean)| (bean, attribute))
 }
 
-/// Returns a JSON text without its quotes, and any other value as it is.
-pub(crate) fn plain_text(json: &str) -> String {
-    serde_json::from_str(json).unwrap_or_else(|_| json.to_owned())
+/// Returns a value as an operator would type it, in a form that can be compared. A text that holds
+/// a map gets sorted keys, since Cassandra prints a table's options in an order of each process.
+pub(crate) fn comparable_text(json: &str) -> String {
+    let text: String = serde_json::from_str(json).unwrap_or_else(|_| json.to_owned());
+    let map = serde_json::from_str::<BTreeMap<String, String>>(&text);
+    map.and_then(|map| serde_json::to_string(&map)).unwrap_or(text)
 }
 
 #[cfg(test)]
@@ -187,6 +192,12 @@ mod tests {
             (json!(1), json!(9), json!(1), ReadBack::Unchanged),
             (json!(false), json!(true), json!(false), ReadBack::Unchanged),
             (json!("a.B"), json!("B"), json!("a.B"), ReadBack::SameText),
+            (
+                json!(r#"{"a":"1","b":"2"}"#),
+                json!("{}"),
+                json!(r#"{"b":"2","a":"1"}"#),
+                ReadBack::SameText,
+            ),
         ] {
             assert_eq!(write(&value).judge(&before, &after), expected, "{value}");
         }

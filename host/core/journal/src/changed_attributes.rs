@@ -1,6 +1,6 @@
 //! Follows the JMX attributes that a job has set, with the values from before the job.
 use crate::{
-    AttributeWrite, CallAnswer, CallRequest, JmxAnswer, attribute_write::plain_text,
+    AttributeWrite, CallAnswer, CallRequest, JmxAnswer, attribute_write::comparable_text,
     result_notes::ChangeState,
 };
 use quorate_ring::NodeId;
@@ -45,7 +45,7 @@ impl ChangedAttributes {
         if let CallAnswer::WriteIntent(before) = answer {
             let changed = attributes.entry(key).or_insert_with(|| ChangedAttribute {
                 write: write.clone(),
-                before: plain_text(before),
+                before: comparable_text(before),
                 state: ChangeState::Absent,
                 has_open_write: false,
             });
@@ -54,7 +54,7 @@ impl ChangedAttributes {
         }
         let Some(changed) = attributes.get_mut(&key) else { return };
         if let CallAnswer::Jmx(Ok(JmxAnswer::Written { after, .. })) = answer {
-            let is_back = plain_text(after) == changed.before;
+            let is_back = comparable_text(after) == changed.before;
             changed.state = if is_back { ChangeState::Absent } else { ChangeState::Made };
         } else if matches!(answer, CallAnswer::Jmx(Err(error)) if error.is_lost()) {
             changed.state = changed.state.max(ChangeState::Possible);

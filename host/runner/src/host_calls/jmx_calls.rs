@@ -7,12 +7,18 @@
 //! A change is admitted like an action, and its intent is on disk before it is sent. The node keeps
 //! no result, so an operation's intent without an answer is lost. The intent of a write has the
 //! attribute's old value, so a read can show that the write has arrived.
-use super::{action_admission::AdmissionControl, call_error, peer_calls::PeerCalls};
+use super::{
+    action_admission::AdmissionControl,
+    call_error,
+    jmx_errors::{bean_code, lost, node_error},
+    jmx_write::WriteAttempt,
+    peer_calls::PeerCalls,
+};
 use quorate_contract::JMX_UNAVAILABLE;
-use quorate_journal::{AttributeWrite, CallAnswer, CallRequest, ReadBack};
+use quorate_journal::{CallAnswer, CallRequest};
 use quorate_ports::{
-    AttributeResult, BeanError, CallError, ClusterErrorKind, Invoked, Jmx, JmxAnswer, JmxCall,
-    JmxError, JmxOperation, JmxRequest, NodeHost,
+    AttributeResult, BeanError, CallError, Invoked, Jmx, JmxAnswer, JmxCall, JmxOperation,
+    JmxRequest, NodeHost,
 };
 use serde_json::Value;
 use std::time::Duration;
@@ -50,10 +56,6 @@ pub(super) async fn close_interrupted(
         result = send(peers, &call, Some(before)).await.or(result);
     }
     journal(peers, call, result).await
-}
-
-fn lost(call: &JmxCall, why: &str) -> CallError {
-    CallError::Lost(format!("{why} during `{call}`, which Cassandra may still be running"))
 }
 
 async fn journal(
@@ -138,68 +140,6 @@ async fn invoke(
     Err(call_error(code, format!("the JMX operation {} failed: {why}", operation.name())))
 }
 
-/// One write on its node.
-struct WriteAttempt<'a> {
-    jmx: &'a dyn Jmx,
-    host: &'a NodeHost,
-    write: &'a AttributeWrite,
-    call: &'a JmxCall,
-}
-
-impl WriteAttempt<'_> {
-    async fn run(&self, peers: &PeerCalls) -> Result<JmxAnswer, CallError> {
-        let before = self.current_value().await?;
-        self.write.check_replaces(&before).map_err(|why| self.error("invalid", why))?;
-        let intent = CallAnswer::WriteIntent(before.to_string());
-        peers.journal(CallRequest::JmxIntent(self.call.clone()), intent).await?;
-        peers.access.state.note_change();
-        let sent = self.jmx.set_attribute(self.host, self.write).await;
-        match sent.map_err(|error| node_error(self.host, error))? {
-            Invoked::Returned(_) => self.read_back(before, None).await,
-            Invoked::Lost(why) => self.read_back(before, Some(&why)).await,
-            Invoked::Failed(BeanError::MissingAttribute) => {
-                Err(self.error("no-attribute", "it can only be read"))
-            }
-            Invoked::Failed(error) => Err(self.error(bean_code(&error), error)),
-        }
-    }
-
-    /// `silence` is the reason why the write has had no answer, if it has had none.
-    async fn read_back(
-        &self,
-        before: Value,
-        silence: Option<&str>,
-    ) -> Result<JmxAnswer, CallError> {
-        let after = self.current_value().await.map_err(|error| match silence {
-            Some(why) => lost(self.call, why),
-            None => CallError::Lost(format!("cannot read back `{}`: {error}", self.call)),
-        })?;
-        match (self.write.judge(&before, &after), silence) {
-            (ReadBack::Applied, _) | (ReadBack::OtherNumber | ReadBack::SameText, None) => {
-                Ok(JmxAnswer::Written { before: before.to_string(), after: after.to_string() })
-            }
-            (ReadBack::OtherNumber | ReadBack::SameText | ReadBack::Unchanged, Some(why)) => {
-                Err(lost(self.call, why))
-            }
-            (ReadBack::Unchanged, None) => {
-                Err(self.error("not-applied", format!("Cassandra still shows {after}")))
-            }
-        }
-    }
-
-    async fn current_value(&self) -> Result<Value, CallError> {
-        let asked = [(self.write.bean.clone(), self.write.attribute.clone())];
-        let values = self.jmx.read_attributes(self.host, &asked).await;
-        let value = values.map_err(|error| node_error(self.host, error))?.pop();
-        let value = value.ok_or_else(|| self.error("jmx", "the node left it out of its answer"))?;
-        value.map_err(|error| self.error(bean_code(&error), error))
-    }
-
-    fn error(&self, code: &str, why: impl std::fmt::Display) -> CallError {
-        call_error(code, format!("cannot set {}: {why}", self.write.scope_entry()))
-    }
-}
-
 async fn read(
     jmx: &dyn Jmx,
     host: &NodeHost,
@@ -231,30 +171,5 @@ async fn names(
     match jmx.bean_names(host, pattern).await.map_err(|error| node_error(host, error))? {
         Ok(names) => Ok(JmxAnswer::granted_names(names, within)),
         Err(error) => Err(call_error(bean_code(&error), format!("cannot list {pattern}: {error}"))),
-    }
-}
-
-fn bean_code(error: &BeanError) -> &'static str {
-    match error {
-        BeanError::MissingBean => "no-bean",
-        BeanError::MissingAttribute => "no-attribute",
-        BeanError::Denied(_) => "jmx-denied",
-        BeanError::Failed(_) => "jmx",
-    }
-}
-
-fn node_error(host: &NodeHost, error: JmxError) -> CallError {
-    match error {
-        JmxError::Unavailable(cause) => {
-            let hint = if cause.hint.is_empty() { "" } else { &format!(" ({})", cause.hint) };
-            call_error(
-                JMX_UNAVAILABLE,
-                format!("cannot read {} over JMX: {cause}{hint}", host.key.0),
-            )
-        }
-        JmxError::Node(error) => {
-            let is_unreachable = error.kind == ClusterErrorKind::Unreachable;
-            call_error(if is_unreachable { "unreachable" } else { "jmx" }, error.with_hint_text())
-        }
     }
 }

@@ -3,7 +3,7 @@ use super::java_value::Java;
 use crate::nodetool::CallContext;
 use crate::ring::finished_ranges::transfers_table;
 use crate::stored_rows::{live_bytes, live_sstable_count};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const TABLE_PREFIX: &str = "org.apache.cassandra.db:type=Tables,keyspace=";
 /// The value of `CompactionParametersJson` that a table has until it is set.
@@ -132,8 +132,14 @@ pub(super) fn of_cassandra(call: &CallContext<'_>, scope: Option<&str>) -> Vec<B
     for (keyspace, name) in tables {
         let bean = format!("{TABLE_PREFIX}{keyspace},table={name}");
         let options = state.compaction_options.get(&bean).map_or(USUAL_COMPACTION, String::as_str);
+        let members: BTreeMap<String, String> = serde_json::from_str(options).unwrap_or_default();
+        // The order of the keys differs between real nodes.
+        let mut pairs =
+            Vec::from_iter(members.iter().map(|(key, value)| format!("{key:?}:{value:?}")));
+        pairs.rotate_left(call.node % members.len().max(1));
         let attributes = vec![
-            ("CompactionParametersJson", Java::text(options)),
+            ("CompactionParameters", Java::text_map(members)),
+            ("CompactionParametersJson", Java::Text(format!("{{{}}}", pairs.join(",")))),
             ("TableName", Java::text(name)),
         ];
         beans.push((bean, attributes));

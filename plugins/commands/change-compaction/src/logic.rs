@@ -75,18 +75,20 @@ fn set_options<H: Host + JmxWrite>(
 ) -> Result<(), Failure> {
     let keys = format!("keyspace={}", table.replace('.', ",table="));
     let bean = TABLE_BEANS.replace('*', &keys);
-    let change =
-        node.host().set_attribute(&bean, ATTRIBUTE, &request.options_json).map_err(|error| {
-            // Cassandra begins its refusal of any option with these words.
-            match error.message.split_once("Could not set new local compaction strategy: ") {
-                Some((_, why)) => {
-                    Failure::new("refused", format!("{table} does not take the options: {why}"))
-                        .with_remedy(Remedy::CorrectArgument)
-                        .for_argument(OPTIONS_FLAG)
-                }
-                None => with_jar_hint(error),
+    let set = || node.host().set_attribute(&bean, ATTRIBUTE, &request.options_json);
+    // Cassandra does no harm if it gets the same options twice.
+    let change = set().or_else(|error| if error.code == "lost" { set() } else { Err(error) });
+    let change = change.map_err(|error| {
+        // Cassandra begins its refusal of any option with these words.
+        match error.message.split_once("Could not set new local compaction strategy: ") {
+            Some((_, why)) => {
+                Failure::new("refused", format!("{table} does not take the options: {why}"))
+                    .with_remedy(Remedy::CorrectArgument)
+                    .for_argument(OPTIONS_FLAG)
             }
-        })?;
+            None => with_jar_hint(error),
+        }
+    })?;
     node.info(&format!("{table} had {}, and has {}", change.before, change.after));
     let shown = serde_json::from_str(&change.after.to_string()).unwrap_or_default();
     if has_options(&shown, &request.options) {

@@ -40,6 +40,20 @@ fn compacts_only_after_all_options_were_read_back() {
 }
 
 #[test]
+fn lost_write_is_repeated() {
+    let set = &*format!("jmx set {ORDERS} CompactionParametersJson {OPTIONS}").leak();
+    let host = Scripted::new([
+        (NAMES, bean_names(&[ORDERS])),
+        ("nodetool stop COMPACTION", ok()),
+        (set, Reply::Error(CallError::new("lost", "quorate was interrupted"))),
+        (set, attribute_change("{}", OPTIONS)),
+        ("script [] {quorate:nodetool}", ok()),
+    ]);
+    run(&host.node("UN"), &request("shop.orders", OPTIONS)).unwrap();
+    host.assert_finished();
+}
+
+#[test]
 fn refused_options_need_a_new_job() {
     let why = "a.B: Could not set new local compaction strategy: no such class";
     let host = host_with(Reply::Error(CallError::new("jmx", why)));
