@@ -69,10 +69,7 @@ fn run<
             }
             "value" => {
                 let set = node.set_value(&"x".repeat(rest.parse().unwrap_or_default()));
-                Ok(set.map_or_else(
-                    |failure| format!("{:?} {failure}", failure.details().remedy),
-                    |()| "set".into(),
-                ))
+                Ok(set.map_or_else(|failure| failure.message, |()| "set".into()))
             }
             _ => host
                 .edit_settings(&Vec::from_iter(words.map(edit)))

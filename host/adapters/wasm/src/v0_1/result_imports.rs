@@ -6,8 +6,7 @@ use super::{
     type_conversion::call_error,
 };
 use crate::guest_state::GuestState;
-use quorate_contract::{NodeValue, Remedy, ReportItem, ResultError, RunStatus};
-use serde_json::json;
+use quorate_contract::{NodeValue, ReportItem, ResultError, RunStatus};
 
 impl results::Host for GuestState {
     async fn targets(&mut self) -> wasmtime::Result<Vec<String>> {
@@ -22,7 +21,6 @@ impl results::Host for GuestState {
         Ok(self.result.set_value(json).map_err(|error| {
             let mut refused = refusal(error);
             if matches!(error, ResultError::TooLarge { .. }) {
-                refused.extra = json!({"remedy": Remedy::NewJob}).to_string();
                 refused.message +=
                     &format!(" (start a new job with --plugin-limit value-bytes={budget})");
             }

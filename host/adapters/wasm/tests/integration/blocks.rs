@@ -211,8 +211,7 @@ async fn refusal_of_a_value_names_a_limit_that_takes_it() {
     let mut input = steps(&["value 20000", "value 50000"]);
     input.context.target_count = 3_000;
     let refusal = results(input.clone(), &FakeCalls::new()).await;
-    assert!(refusal.starts_with("set Some(NewJob) "), "{refusal}");
-    assert!(refusal.contains("would have 50002 bytes, but the limit is 22369"), "{refusal}");
+    assert!(refusal.starts_with("set the run's value would have 50002 bytes"), "{refusal}");
     let mut limits = GuestLimits::default();
     limits.set(refusal.rsplit_once("--plugin-limit ").unwrap().1.trim_end_matches(')')).unwrap();
     let command = support::load(&engine(limits), "blocks").await;
