@@ -176,9 +176,10 @@ pub struct ResultBuffer {
     value_budget: usize,
 }
 
+/// The buffer of a run whose targets are unknown. It takes only a value that fits every ring.
 impl Default for ResultBuffer {
     fn default() -> Self {
-        Self::new(1)
+        Self::new(1).with_value_budget(0)
     }
 }
 

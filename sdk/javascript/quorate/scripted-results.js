@@ -19,7 +19,8 @@ function checkSize(subject, size, limit) {
 
 export class ScriptedResults {
   #next;
-  #valueLimit = MAX_VALUE_BYTES_OF_RUN;
+  // A host without a cluster takes only the size that fits every ring.
+  #valueLimit = MIN_VALUE_LIMIT_BYTES;
   #reportBytes = 0;
   #reportLimit = MAX_REPORT_BYTES_OF_RUN;
   /** @type {unknown} */

@@ -26,6 +26,8 @@ class ScriptedResults(ABC):
         self._targets: list[str] = []
         self._stages: dict[str, list[NodeValue]] = {}
         self._begin_run(1)
+        # A host without a cluster takes only the size that fits every ring.
+        self._value_limit = _MIN_VALUE_LIMIT_BYTES
 
     def _begin_run(self, target_count: int) -> None:
         self.value: Any = None

@@ -59,7 +59,7 @@ class BlocksAndResults(unittest.TestCase):
         host = Scripted()
         results = host.node().results
         self.assertRaisesRegex(Failure, "cannot encode", results.set_value, float("nan"))
-        self.assertRaisesRegex(Failure, "limit is 4194304", results.set_value, "ä" * (2 << 20))
+        self.assertRaisesRegex(Failure, "limit is 8192", results.set_value, "ä" * 4096)
         self.assertRaisesRegex(Failure, "limit is 4194304", results.print, "x" * (4 << 20))
         self.assertRaisesRegex(Failure, "one cell", results.print_table, ["A"], [[]])
         self.assertRaisesRegex(Failure, "must be a list", results.print_table, ["A", "B"], ["n1"])

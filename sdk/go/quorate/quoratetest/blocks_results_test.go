@@ -75,7 +75,7 @@ func TestRefusedResultsChangeNothing(t *testing.T) {
 	results := quorate.ResultsOf(quorate.NewNode(host, Facts("5.0.4"), quorate.Context{}))
 	for expected, err := range map[string]error{
 		"cannot encode":    results.SetValue(func() {}),
-		"value would have": results.SetValue(strings.Repeat("ä", 2<<20)),
+		"limit is 8192":    results.SetValue(strings.Repeat("ä", 4096)),
 		"limit is 4194304": results.Print(strings.Repeat("x", 4<<20)),
 		"one cell":         results.PrintTable([]string{"A"}, [][]string{{}}),
 		"needs a text":     results.AddFinding(" "),

@@ -65,7 +65,11 @@ func (r *RunResult) add(item ReportItem, texts ...string) error {
 
 // SetValue implements [quorate.ResultsHost].
 func (r *RunResult) SetValue(text string) error {
-	share := min(maxValueBytesOfRun, maxValueBytesOfStage/max(r.targetCount, 1))
+	// A host without a cluster takes only the size that fits every ring.
+	share := 0
+	if r.targetCount > 0 {
+		share = min(maxValueBytesOfRun, maxValueBytesOfStage/r.targetCount)
+	}
 	if err := checkSize("the run's value", len(text), max(minValueLimitBytes, share)); err != nil {
 		return err
 	}
