@@ -6,11 +6,12 @@ use crate::{
     guest_error::{self, GuestAbort},
     guest_limits::{ExceededLimit, GuestLimits},
     guest_log::GuestLog,
+    own_dry_run,
     seeded_rng::SplitMix64,
     wasi_stubs,
 };
 use quorate_contract::ResultBuffer;
-use quorate_ports::{DirectoryLimits, HostCalls};
+use quorate_ports::{CallError, DirectoryLimits, HostCalls};
 use std::sync::Arc;
 use wasmtime::{Engine, ResourceLimiter, Store, UpdateDeadline, component::ResourceTable};
 use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
@@ -136,6 +137,14 @@ impl GuestState {
     pub(crate) fn spares_node(&self) -> bool {
         self.is_own_dry_run
             && matches!(&self.purpose, GuestPurpose::Run { calls, .. } if !calls.is_replaying())
+    }
+
+    /// Denies a change of the node in either kind of dry run. `what` begins with a verb.
+    pub(crate) fn check_no_dry_run(&self, what: &str) -> Result<(), CallError> {
+        if self.is_dry_run_stage {
+            return Err(CallError::Denied(format!("a stage in `dry-run-stages` cannot {what}")));
+        }
+        if self.spares_node() { Err(own_dry_run::denial(what)) } else { Ok(()) }
     }
 
     /// Counts a journalled call as an action, resets the guest's processor time, and returns the

@@ -69,17 +69,8 @@ impl settings_save::Host for GuestState {
         self.count_request(settings.iter().map(|(key, value)| key.len() + value.len()).sum())?;
         let texts =
             settings.iter().map(|(key, value)| edit_text(&(key.clone(), Some(value.clone()))));
-        let (is_dry_run_stage, spares_node) = (self.is_dry_run_stage, self.spares_node());
-        let check = |blocks: &RunBlocks| {
-            if is_dry_run_stage {
-                let why = "a stage in `dry-run-stages` cannot save settings";
-                return Err(CallError::Denied(why.into()));
-            }
-            if spares_node {
-                return Err(own_dry_run::denial("save settings"));
-            }
-            blocks.check_save(&settings)
-        };
+        let no_dry_run = self.check_no_dry_run("save settings");
+        let check = |blocks: &RunBlocks| no_dry_run.and_then(|()| blocks.check_save(&settings));
         self.run_block("settings-save.save", &Vec::from_iter(texts), check, |node, state| {
             state.save_settings(node, &settings, node.host().is_mock_node())
         })

@@ -4,7 +4,7 @@ use super::{
     host_imports::{ImportResult, accept_or_refuse},
     type_conversion::call_error,
 };
-use crate::{guest_state::GuestState, own_dry_run};
+use crate::guest_state::GuestState;
 use quorate_contract::{JMX_UNAVAILABLE, JmxOperation, wishes};
 use quorate_ports::{
     AttributeResult, AttributeWrite, CallError, JmxAnswer, JmxCall, JmxRequest, Scope,
@@ -84,17 +84,12 @@ impl jmx_write::Host for GuestState {
         let calls = self.begin_journalled_call(NAME)?;
         let write = AttributeWrite { bean, attribute, json: to_json(value).to_string() };
         self.count_request(write.bean.len() + write.attribute.len() + write.json.len())?;
-        let (rules, spares_node) = (self.rules(), self.spares_node());
-        let is_dry_run_stage = self.is_dry_run_stage;
+        let (rules, no_dry_run) = (self.rules(), self.check_no_dry_run("set an attribute"));
         let checked = || {
             let entry = write.scope_entry();
             let call = JmxCall::new(JmxRequest::Set(write), "{}")?;
             rules.map_or(Ok(()), |rules| rules.check_listed(Scope::WritableAttributes, &entry))?;
-            if is_dry_run_stage {
-                let why = "a stage in `dry-run-stages` cannot set an attribute";
-                return Err(CallError::Denied(why.into()));
-            }
-            if spares_node { Err(own_dry_run::denial("set an attribute")) } else { Ok(call) }
+            no_dry_run.map(|()| call)
         };
         let answer = match accept_or_refuse(&*calls, NAME, checked).await {
             Ok(call) => calls.jmx(call).await,
