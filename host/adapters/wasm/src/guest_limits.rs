@@ -100,7 +100,7 @@ impl GuestLimits {
         /// Parsed maps and lists are many times larger than their JSON.
         const MEMORY_FACTOR: u64 = 16;
         const BYTES_PER_CPU_MS: u64 = 1 << 10;
-        // A small budget still leaves each run its 8 KiB.
+        // A lower limit takes no room away, since each run may still set a value of 8 KiB.
         let bytes = (bytes as u64).min(self.value_bytes.max(Self::default().value_bytes));
         Self {
             memory_bytes: self.memory_bytes.saturating_add(bytes.saturating_mul(MEMORY_FACTOR)),

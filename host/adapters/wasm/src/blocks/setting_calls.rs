@@ -45,7 +45,7 @@ pub(super) fn check_savable(key: &str) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "{key} is unknown, nested or names code or a file, so it cannot be saved without a restart"
+        "{key} cannot be saved without a restart; check its spelling, or use `quorate configure`"
     ))
 }
 
