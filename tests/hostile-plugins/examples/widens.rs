@@ -92,6 +92,10 @@ fn make_call<H: Imports>(node: &Node<H>, call: &str) -> Result<(), Failure> {
         ["write", path, backup] => {
             host.write_atomic(path, b"", &WriteOptions { backup: Some(backup.into()), ..write })?;
         }
+        ["try-write", path] => {
+            host.write_atomic(path, b"", &WriteOptions { dry_run: true, ..write })?;
+        }
+        ["script"] => drop(node.script("true", [""]).check()?),
         ["chmod", path, mode] => {
             host.write_atomic(path, b"", &WriteOptions { mode: Some(mode.into()), ..write })?;
         }

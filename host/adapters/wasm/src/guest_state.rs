@@ -52,6 +52,8 @@ pub(crate) struct GuestState {
     pub(crate) is_dry_run_stage: bool,
     /// The job has the command's own `--dry-run`.
     pub(crate) is_own_dry_run: bool,
+    /// The run has called `script.run`.
+    pub(crate) has_run_script: bool,
     /// An action's error also has the start of a long output, where nodetool names its repair.
     /// Other plugins get the released text, on which their replays depend.
     pub(crate) gets_output_start: bool,
@@ -101,6 +103,7 @@ pub(crate) fn new_store(
         actions: 0,
         is_dry_run_stage: false,
         is_own_dry_run: false,
+        has_run_script: false,
         gets_output_start: false,
         pauses: 0,
         requested_bytes: 0,

@@ -1,9 +1,9 @@
 //! The limits of a job with a command's own `--dry-run`, which replaces quorate's.
 //!
 //! The command decides what it skips. The host denies the calls that it knows to stop or start
-//! Cassandra, or to change a machine. It cannot see what a program or a script does.
+//! Cassandra, or to change a node or a machine. It cannot see what a program or a script does.
 use quorate_contract::{Argument, Manifest, OnLost};
-use quorate_ports::{ActionKind, ActionRequest, CallError};
+use quorate_ports::{ActionKind, ActionRequest, CallError, FileOperation};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -34,6 +34,19 @@ pub(crate) fn check_action(work: &ActionRequest) -> Result<(), CallError> {
         return Err(denial(&format!("run nodetool {command}")));
     }
     if work.on_lost == OnLost::Expected { Err(denial("reboot a machine")) } else { Ok(()) }
+}
+
+/// Denies a call that changes a file. A script may hand over a long answer in a temporary file, so
+/// a run that has run one may remove files, as the script itself could.
+pub(crate) fn check_file(operation: &FileOperation, has_run_script: bool) -> Result<(), CallError> {
+    let is_allowed = match operation {
+        FileOperation::Stat | FileOperation::Read(_) => true,
+        FileOperation::Write(_, options)
+        | FileOperation::Put(_, options)
+        | FileOperation::Copy(_, options) => options.dry_run,
+        FileOperation::Remove(_) => has_run_script,
+    };
+    if is_allowed { Ok(()) } else { Err(denial("change a file")) }
 }
 
 pub(crate) fn denial(what: &str) -> CallError {

@@ -4,7 +4,7 @@ use super::{
     host_imports::{ImportResult, accept_or_refuse, to_json},
     type_conversion,
 };
-use crate::guest_state::GuestState;
+use crate::{guest_state::GuestState, own_dry_run};
 use quorate_ports::{CallError, CqlCall};
 
 impl cql::Host for GuestState {
@@ -29,10 +29,13 @@ impl GuestState {
         let name = if is_change { "cql-change.execute" } else { "cql.query" };
         let calls = self.begin_journalled_call(name)?;
         self.count_request(statement.len() + options.len())?;
-        let rules = self.rules();
+        let (rules, spares_node) = (self.rules(), self.spares_node());
         // An invalid call is journalled without its statement, which may hold a password.
         let checked = || {
             let call = CqlCall::new(statement, options, is_change).map_err(CallError::Invalid)?;
+            if spares_node && is_change {
+                return Err(own_dry_run::denial("change data or the schema"));
+            }
             rules.map_or(Ok(()), |rules| rules.check_statement(&call)).map(|()| call)
         };
         let rows = match accept_or_refuse(&*calls, name, checked).await {

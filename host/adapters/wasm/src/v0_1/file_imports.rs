@@ -4,7 +4,7 @@ use super::{
     host_imports::{ImportResult, accept_or_refuse, to_json},
     type_conversion,
 };
-use crate::guest_state::GuestState;
+use crate::{guest_state::GuestState, own_dry_run};
 use quorate_contract::{WriteOptions, wishes};
 use quorate_ports::{CallError, FileCall, FileOperation, FileResponse, Secret};
 
@@ -72,9 +72,13 @@ impl GuestState {
             path.len() + size + limits.words().map(|word| word.len()).sum::<usize>(),
         )?;
         let rules = self.rules();
+        let (spares_node, has_run_script) = (self.spares_node(), self.has_run_script);
         let checked = || {
             let call = FileCall { path, operation: operation?, limits, block: None };
             call.validate()?;
+            if spares_node {
+                own_dry_run::check_file(&call.operation, has_run_script)?;
+            }
             rules.map_or(Ok(()), |rules| rules.check_file(&call)).map(|()| call)
         };
         Ok(match accept_or_refuse(&*calls, name, checked).await {

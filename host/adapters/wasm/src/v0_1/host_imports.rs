@@ -146,6 +146,7 @@ impl script::Host for GuestState {
         options: String,
     ) -> ImportResult<types::Finished> {
         let size = text.len() + type_conversion::total_bytes(&args) + stdin.len() + options.len();
+        self.has_run_script = true;
         self.run_action("script.run", size, || {
             type_conversion::script_work(text, args, stdin, &options)
         })

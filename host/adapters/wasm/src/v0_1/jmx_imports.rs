@@ -44,14 +44,13 @@ impl jmx_change::Host for GuestState {
         const NAME: &str = "jmx-change.invoke";
         let calls = self.begin_journalled_call(NAME)?;
         self.count_request(operation.len() + options.len())?;
-        let (rules, is_dry_run_stage) = (self.rules(), self.is_dry_run_stage);
+        let (rules, no_dry_run) = (self.rules(), self.check_no_dry_run("change a node over JMX"));
         let checked = || {
             let operation = read_operation(&operation)
                 .map_err(|why| CallError::Invalid(format!("operation: {why}")))?;
             rules.map_or(Ok(()), |rules| rules.check_operation(&operation))?;
-            if is_dry_run_stage && operation.is_change() {
-                let why = format!("a stage in `dry-run-stages` cannot invoke {}", operation.name());
-                return Err(CallError::Denied(why));
+            if operation.is_change() {
+                no_dry_run?;
             }
             Ok(JmxCall::new(JmxRequest::Invoke(operation), &options)?)
         };

@@ -187,15 +187,39 @@ async fn writable_directories_allow_no_setuid_or_setgid_bit() {
 
 /// The rule is the same for a bundled command, which has no other limits.
 #[tokio::test]
-async fn own_dry_run_neither_drains_nor_reboots() {
+async fn own_dry_run_denies_each_known_change() {
     let engine = engine(GuestLimits::default());
     let command = {
         let _lock = lock("widens");
         engine.load_with_permissions("widens", hostile("widens"), Permissions::Bundled).await
     };
     let command = command.unwrap();
-    let call = ["nodetool|status", "nodetool|disablebinary", "nodetool|drain", "reboot"];
-    for (value, is_replay, passed) in [("yes", false, 1), ("no", false, 4), ("yes", true, 4)] {
+    let changes = [
+        "nodetool|disablebinary",
+        "nodetool|drain",
+        "reboot",
+        "terminate",
+        "execute|TRUNCATE shop.notes",
+        "write|/nowhere/a|/nowhere/b",
+        "put|/nowhere/a",
+        "copy|/nowhere/a|/nowhere/b",
+        "remove|/nowhere/a",
+    ];
+    let harmless = [
+        "nodetool|status",
+        "query|SELECT * FROM shop.notes",
+        "read|/nowhere/a",
+        "try-write|/nowhere/a",
+        // `backups purge --dry-run` removes the file in which a script has left its answer.
+        "script",
+        "remove|/nowhere/a",
+    ];
+    for (call, value, is_replay, passed) in [
+        (&changes[..], "yes", false, 0),
+        (&changes[..], "no", false, changes.len()),
+        (&changes[..], "yes", true, changes.len()),
+        (&harmless[..], "yes", false, harmless.len()),
+    ] {
         let calls = FakeCalls::new();
         calls.is_replay.store(is_replay, Ordering::SeqCst);
         run(&command, input("UN", json!({"call": call, "dry-run": value})), &calls).await;
