@@ -18,6 +18,9 @@ const SCRIPT_PARTS: [&str; 6] = [
     include_str!("compact.sh"),
 ];
 
+/// The host cuts a longer note.
+const MAX_NOTE_CHARS: usize = 1_000;
+
 /// Changes the tables on one node.
 ///
 /// # Errors
@@ -45,7 +48,7 @@ pub fn run<H: Host + Jmx + JmxWrite + Nodetool + Script>(
         true => failure.because("the options are changed, but the compaction has failed"),
         false => failure,
     })?;
-    node.note(ResultNote::next_step(alter_hint(&request)));
+    note_alter_statements(node, &request);
     Ok(Outcome::done("changed and compacted"))
 }
 
@@ -126,17 +129,22 @@ fn run_script<H: Host + Script>(node: &Node<H>, request: &Request) -> Result<Fin
     if finished.succeeded() { Ok(finished) } else { Err(Failure::new("exit", finished.describe())) }
 }
 
-fn alter_hint(request: &Request) -> String {
+/// Tells how to keep the options. If the statements do not fit into one note, the run prints them.
+fn note_alter_statements<H: Host>(node: &Node<H>, request: &Request) {
     let options = request.options.iter().map(|(key, value)| format!("'{key}': '{value}'"));
     let options = Vec::from_iter(options).join(", ");
-    let (table, others) = match &request.tables[..] {
-        [table] => (table.as_str(), ""),
-        tables => (tables[0].as_str(), ", and the same for the other tables"),
-    };
-    // CQL reads a name without quotes in lower case. The escaped quotes are for the shell.
-    let table = format!(r#"\"{}\""#, table.replace('.', r#"\".\""#));
-    format!(
-        "a restart undoes the change; to keep it, run \
-         `quorate cql \"ALTER TABLE {table} WITH compaction = {{{options}}}\"`{others}"
-    )
+    // CQL reads a name without quotes in lower case.
+    let statements = Vec::from_iter(request.tables.iter().map(|table| {
+        format!(r#"ALTER TABLE "{}" WITH compaction = {{{options}}}"#, table.replace('.', "\".\""))
+    }));
+    let start = "a restart undoes the change; to keep it, run";
+    let mut hint =
+        format!("{start} `quorate cql \"{}\"`", statements.join("; ").replace('"', "\\\""));
+    if hint.len() > MAX_NOTE_CHARS {
+        for statement in &statements {
+            node.info(&format!("{statement};"));
+        }
+        hint = format!("{start} the ALTER TABLE statements that the job has printed");
+    }
+    node.note(ResultNote::next_step(hint));
 }

@@ -54,6 +54,28 @@ fn lost_write_is_repeated() {
 }
 
 #[test]
+fn each_table_gets_its_alter_statement() {
+    for (count, fits_in_note) in [(2, true), (20, false)] {
+        let tables = Vec::from_iter((0..count).map(|number| format!("shop.t{number}")));
+        let arguments = args([
+            ("table", json!(tables)),
+            ("compaction-parameters-json", json!(r#"{"class": "A"}"#)),
+            ("jmxterm-jar-location", json!("/j.jar")),
+        ]);
+        let host = Scripted::new([("script [] {quorate:nodetool}", ok())]);
+        let node = host.node("UN");
+        run(&node, &arguments).unwrap();
+        let (hint, printed) = (node.notes()[0].text().replace('\\', ""), host.lines().concat());
+        for number in 0..count {
+            let statement =
+                format!(r#"ALTER TABLE "shop"."t{number}" WITH compaction = {{'class': 'A'}}"#);
+            let found = (hint.contains(&statement), printed.contains(&statement));
+            assert_eq!(found, (fits_in_note, !fits_in_note), "{hint}");
+        }
+    }
+}
+
+#[test]
 fn refused_options_need_a_new_job() {
     let why = "a.B: Could not set new local compaction strategy: no such class";
     let host = host_with(Reply::Error(CallError::new("jmx", why)));
