@@ -70,6 +70,7 @@ async fn refusals_change_nothing_and_name_their_cure() {
         env.run_job("change-compaction", &[&flags(options)[..], more].concat()).await
     };
     run(LEVELED, &["--dry-run"]).await.code(0).assert_stdout(": shop ");
+    assert_eq!(env.sim.calls_of(0, "tablestats").len(), 1, "only the sizes need nodetool");
     run(LEVELED, &["--jmx", "off"]).await.code(1).assert_stdout("--jmxterm-jar-location PATH");
     assert_eq!((write_count(&env), env.sim.calls_of(0, "stop").len()), (0, 0));
 

@@ -51,6 +51,11 @@ change_with_jmxterm() {
   done
 }
 
+# Without a jar, the command has checked the names over JMX, which starts no JVM.
+if [ -z "$JMXTERM_JAR" ]; then
+  # shellcheck disable=SC2317,SC2329 # The shared parts call it.
+  check_names_exist() { :; }
+fi
 check_tables
 if [ -n "$JMXTERM_JAR" ]; then
   [ -r "$JMXTERM_JAR" ] || fail "$(id -un) can't read $JMXTERM_JAR"
