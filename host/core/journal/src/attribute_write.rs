@@ -64,7 +64,7 @@ impl AttributeWrite {
 
     /// Returns the new value as an operator would type it.
     pub fn value_text(&self) -> String {
-        serde_json::from_str(&self.json).unwrap_or_else(|_| self.json.clone())
+        typed_text(&self.json)
     }
 
     /// Returns the entry of `writable-attributes` that would allow exactly this write.
@@ -130,10 +130,15 @@ pub(crate) fn split_scope_entry(entry: &str) -> Option<(&str, &str)> {
     entry.split_once(" of ").map(|(attribute, bean)| (bean, attribute))
 }
 
+/// Returns a value as an operator would type it.
+pub(crate) fn typed_text(json: &str) -> String {
+    serde_json::from_str(json).unwrap_or_else(|_| json.to_owned())
+}
+
 /// Returns a value as an operator would type it, in a form that can be compared. A text that holds
 /// a map gets sorted keys, since Cassandra prints a table's options in an order of each process.
 pub(crate) fn comparable_text(json: &str) -> String {
-    let text: String = serde_json::from_str(json).unwrap_or_else(|_| json.to_owned());
+    let text = typed_text(json);
     let map = serde_json::from_str::<BTreeMap<String, String>>(&text);
     map.and_then(|map| serde_json::to_string(&map)).unwrap_or(text)
 }
