@@ -20,6 +20,8 @@ TESTED_ELSEWHERE = {
     "no-slowdown", "replication", "tls",
     # `tests/cassandra`.
     "advise", "drift", "list-snapshots", "node-start", "node-stop", "nodetool", "tables",
+    # It calls nothing on a node, so the scenarios show all of it.
+    "wait",
 }
 
 # The text of each cell, by command and release line.

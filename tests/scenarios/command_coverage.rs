@@ -52,6 +52,7 @@ const SCENARIOS: &[(&str, &str)] = &[
     ("tls", "tls::plain_cluster_has_no_finding_and_no_rotation"),
     ("upgrade", "upgrade::upgrade_pauses_after_canary_and_before_sstables"),
     ("upgradesstables", "bundled_scripts::upgradesstables_needs_one_release"),
+    ("wait", "wait::waits_and_asks_despite_protection_and_maintenance"),
 ];
 
 impl TestEnv {

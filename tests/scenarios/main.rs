@@ -126,5 +126,6 @@ mod tls;
 mod topology_check;
 mod upgrade;
 mod versions;
+mod wait;
 mod windows;
 mod yaml_inventory;

@@ -18,7 +18,7 @@ use crate::{
     verbs::{completions, par},
 };
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Subcommand};
-use quorate_contract::{ArgumentRole, CommandRole, Manifest};
+use quorate_contract::{ArgumentRole, CommandRole, Impact, Manifest};
 use quorate_engine::{AppliedDescription, EngineError};
 use quorate_spec::{ArgumentValue, CommandRoles, Spec};
 use std::{ffi::OsString, ops::ControlFlow, path::PathBuf};
@@ -99,8 +99,7 @@ impl<'a> CommandCall<'a> {
         let roles = CommandRoles::of(self.manifest);
         let json_flag = roles.argument(ArgumentRole::JsonOutput);
         let has_json = json_flag.is_some();
-        self.show.is_question = display_mode(&self.show).0
-            && (self.manifest.report || roles.has(CommandRole::OnlyReads));
+        self.show.is_question = display_mode(&self.show).0 && is_question(self.manifest);
         if self.manifest.report && !self.is_plan && !self.show.detach && (has_json || !is_json) {
             if let Some(flag) = json_flag.filter(|_| is_json) {
                 self.spec.arguments.insert(flag.into(), ArgumentValue::Flag(true));
@@ -110,6 +109,13 @@ impl<'a> CommandCall<'a> {
         }
         self
     }
+}
+
+/// Returns `true` if the command is run for a quick answer, so that a terminal needs no board. A
+/// command with an impact may wait for hours, even if it only reads.
+fn is_question(manifest: &Manifest) -> bool {
+    let only_reads = CommandRoles::of(manifest).has(CommandRole::OnlyReads);
+    manifest.report || only_reads && manifest.impact == Impact::None
 }
 
 /// Returns the program's name, and the command line in the form that clap expects.
@@ -322,6 +328,13 @@ mod tests {
         }
         let raw = |id: &clap::Id| matches.get_raw(id.as_str()).map(Vec::from_iter);
         matches.ids().map(|id| format!("{id}={:?}", raw(id))).collect()
+    }
+
+    #[test]
+    fn reading_command_with_an_impact_keeps_its_board() {
+        let manifests = crate::bundled_manifests().unwrap();
+        let asks = |name: &str| is_question(manifests.iter().find(|it| it.name == name).unwrap());
+        assert_eq!(["nodetool", "wait", "restart"].map(asks), [true, false, false]);
     }
 
     #[test]

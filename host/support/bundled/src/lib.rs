@@ -48,7 +48,7 @@ mod tests {
              drift flatten grow list-snapshots metric move-dc no-slowdown node-start node-stop nodetool reboot \
              remove-dc \
              remove-node repair replace replication restart restore restore-cluster restore-node \
-             run scrub seeds shrink tables tls upgrade"
+             run scrub seeds shrink tables tls upgrade wait"
         );
         assert_eq!(
             names(scripts).join(" "),

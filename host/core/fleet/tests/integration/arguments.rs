@@ -45,7 +45,7 @@ const WITHOUT_APPROVAL: &str = "\
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \
     stream table tag tarball tarball-url to tool transfers ttl unset upload validate wait-timeout \
     as recreate-tables roll-back snapshot whole wipe \
-    arguments subcommand \
+    arguments subcommand ask \
     above attribute bean below ca cert dc factor format ignore issue min-requests min-rise \
     password-from repair-interval require-clients setting waive warn-before watch-clients window";
 
@@ -92,7 +92,7 @@ fn every_argument_is_classified_for_approvals() {
 #[test]
 fn only_reviewed_arguments_take_a_word() {
     let names = "accept-data-loss accept-fewer-replicas accept-loss action allow-clients also-dead \
-                 as bandwidth cassandra-version days dc except exclude-table finish from heap \
+                 as ask bandwidth cassandra-version days dc except exclude-table finish from heap \
                  ignore in-dc intensity keep-tags keyspace-name label node only-dc only-rack \
                  parallelism rack reason seed segment-size setting snapshot source-dc sstable \
                  storage-mode subcommand table tag to ttl waive";
@@ -105,20 +105,21 @@ fn only_reviewed_arguments_take_a_word() {
         Vec::from_iter(added).join(" ")
     };
     assert_eq!(added_by("4"), "factor jobs new-machines");
-    assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "new-machines reason");
-    assert_eq!(open_to("shop=2"), "factor reason replication");
+    assert_eq!(open_to("3 dc=dc2 zones=a,b,c"), "ask new-machines reason");
+    assert_eq!(open_to("shop=2"), "ask factor reason replication");
     for value in ["3 dc=$(a)", "3 zones=../a", "3 ssh=a", "a;b=2"] {
-        assert_eq!(open_to(value), "reason", "{value}");
+        assert_eq!(open_to(value), "ask reason", "{value}");
     }
     assert_eq!(added_by("yes"), "check-space dry-run include-all split-output stop-compactions");
 }
 
-/// The reason of a maintenance is free text. It reaches the nodes only percent-encoded.
+/// The reason of a maintenance is free text. It reaches the nodes only percent-encoded. The
+/// question of `wait` reaches no node.
 #[test]
-fn only_the_reason_takes_a_path_or_shell_syntax() {
+fn only_free_text_takes_a_path_or_shell_syntax() {
     let values = ["/bin/sh", "..", "a/../b", "-rf", "a b", "a;b", "a$(b)", "a`b`", "a\nb", "*", ""];
     for value in values {
-        assert_eq!(open_to(value), "reason", "{value}");
+        assert_eq!(open_to(value), "ask reason", "{value}");
     }
 }
 

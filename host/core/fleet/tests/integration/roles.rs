@@ -85,6 +85,7 @@ fn released_commands_get_the_same_decisions() {
             "repair --rack",
             "restore --as",
             "restore --snapshot",
+            "wait --ask",
         ],
     );
 }
