@@ -36,7 +36,9 @@ async fn health_and_doctor_report_concurrent_activity() {
     env.sim.repairing(1, true);
     let repair = format!("a repair is running on {}\n", env.sim.nodes()[1].address);
     env.inspect("doctor", &[]).await.assert_stdout(&repair);
-    env.inspect("health", &["--via", "nodetool"]).await.code(0).assert_stdout(&repair);
+    let without_jmx =
+        env.inspect("health", &["--via", "nodetool"]).await.code(0).assert_stdout(&repair);
+    assert!(!without_jmx.out.contains("dropped messages"), "{}", without_jmx.out);
     env.sim.native_transport_off(2, true);
     env.inspect("health", &[]).await.code(1).assert_stdout("runs, but accepts no CQL clients");
     env.inspect("health", &["--via", "nodetool"])

@@ -49,7 +49,7 @@ pub struct NodeHealth {
     pub has_auto_repair: bool,
     /// The messages that the process has dropped, if they were read.
     pub dropped_messages: Option<u64>,
-    /// The reason why a read of that count gave none. It does not make the node unhealthy.
+    /// The reason why a read of that count failed. It does not make the node unhealthy.
     pub why_dropped_is_unknown: Option<String>,
 }
 

@@ -132,7 +132,7 @@ impl HealthView<'_> {
     }
 
     /// Names the nodes that have dropped the most messages, and says why counts are missing.
-    /// Returns `None` if no node was asked.
+    /// Returns `None` if there is neither a count nor a failed read.
     fn dropped_line(&self) -> Option<String> {
         let nodes = self.health.nodes.iter();
         let mut counts =

@@ -148,8 +148,8 @@ impl HealthCheck {
         if !self.quick && !is_gone && health.problem.is_none() {
             // The count may be weeks old, so neither it nor its absence makes a node unhealthy.
             match self.cluster.dropped_messages(&queries.host).await {
-                Ok(Some(count)) => health.dropped_messages = Some(count),
-                Ok(None) => health.why_dropped_is_unknown = Some("that needs JMX".into()),
+                // A node without JMX never has a count, which is not worth a line in every run.
+                Ok(count) => health.dropped_messages = count,
                 Err(error) => health.why_dropped_is_unknown = Some(error.message),
             }
         }
