@@ -18,7 +18,7 @@ use quorate_sdk::{
 };
 use quorate_service::ServiceBlock;
 use serde_json::Value;
-use setting_calls::EditGrant;
+use setting_calls::{EditGrant, KeyList};
 use std::collections::BTreeMap;
 use yaml_draft::YamlDraft;
 
@@ -39,7 +39,7 @@ pub(crate) struct RunBlocks {
     pub(crate) context: RunContext,
     pub(crate) state: BlockState,
     edit_grant: EditGrant,
-    saved_keys: Vec<String>,
+    save_grant: EditGrant,
     counts_as_out: bool,
 }
 
@@ -61,10 +61,15 @@ impl RunBlocks {
             context: input.context.clone(),
             state: BlockState::new(manifest, capabilities, &input.context.arguments)?,
             edit_grant: EditGrant {
+                list: KeyList::Settings,
                 keys: manifest.settings.clone(),
                 has_full_shell: has_full_shell(manifest, capabilities),
             },
-            saved_keys: manifest.saved_settings.clone(),
+            save_grant: EditGrant {
+                list: KeyList::SavedSettings,
+                keys: manifest.saved_settings.clone(),
+                has_full_shell: false,
+            },
             counts_as_out: input.counts_as_out,
         })))
     }
@@ -100,12 +105,12 @@ impl RunBlocks {
     }
 
     /// Denies a save that is not granted, or that the run's own edits would overwrite.
-    pub(crate) fn check_save(&self, settings: &[(String, String)]) -> Result<(), CallError> {
+    pub(crate) fn check_save(&self, edits: &[SettingEdit]) -> Result<(), CallError> {
         if self.has_unwritten_edits() {
             let why = "the plugin must restart Cassandra for its edits before it saves settings";
             return Err(CallError::Invalid(why.into()));
         }
-        setting_calls::check_save(&self.saved_keys, settings)
+        self.save_grant.check(edits)
     }
 
     fn require_out(&self, what: &str) -> Result<(), CallError> {

@@ -49,45 +49,39 @@ pub(super) fn check_savable(key: &str) -> Result<(), String> {
     ))
 }
 
-/// Checks a call of `save` against the manifest's `saved-settings`.
-pub(super) fn check_save(
-    listed: &[String],
-    settings: &[(String, String)],
-) -> Result<(), CallError> {
-    if settings.len() > MAX_KEYS {
-        return Err(CallError::Invalid(format!("a save has more than {MAX_KEYS} keys")));
-    }
-    for (key, _) in settings {
-        check_key(key).map_err(CallError::Invalid)?;
-        if !listed.iter().any(|listed| covers(listed, key)) {
-            return Err(CallError::Denied(format!(
-                "the plugin may not save {key}: add it to `saved-settings` in its manifest"
-            )));
-        }
-        check_savable(key).map_err(CallError::Denied)?;
-    }
-    let edits = settings.iter().map(|(key, value)| (key.clone(), Some(value.clone())));
-    EditGrant { keys: listed.into(), has_full_shell: false }.check(&Vec::from_iter(edits))
+/// The manifest's list that allows an edit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeyList {
+    Settings,
+    SavedSettings,
 }
 
 /// The edits that a command may make.
 pub(crate) struct EditGrant {
+    pub(super) list: KeyList,
     pub(super) keys: Vec<String>,
     pub(super) has_full_shell: bool,
 }
 
 impl EditGrant {
-    /// Checks a call of `edit`. An error never quotes a value.
+    /// Checks a call of `edit` or `save`. An error never quotes a value.
     pub(crate) fn check(&self, edits: &[SettingEdit]) -> Result<(), CallError> {
+        let (call, verb, list) = match self.list {
+            KeyList::Settings => ("an edit", "change", "settings"),
+            KeyList::SavedSettings => ("a save", "save", "saved-settings"),
+        };
         if edits.len() > MAX_KEYS {
-            return Err(CallError::Invalid(format!("an edit has more than {MAX_KEYS} keys")));
+            return Err(CallError::Invalid(format!("{call} has more than {MAX_KEYS} keys")));
         }
         for (key, value) in edits {
             check_key(key).map_err(CallError::Invalid)?;
             if !self.keys.iter().any(|listed| covers(listed, key)) {
                 return Err(CallError::Denied(format!(
-                    "the plugin may not change {key}: add it to `settings` in its manifest"
+                    "the plugin may not {verb} {key}: add it to `{list}` in its manifest"
                 )));
+            }
+            if self.list == KeyList::SavedSettings {
+                check_savable(key).map_err(CallError::Denied)?;
             }
             check_editable(key, self.has_full_shell).map_err(CallError::Denied)?;
             let Some(value) = value else { continue };

@@ -67,11 +67,12 @@ impl settings_save::Host for GuestState {
     async fn save(&mut self, settings: Vec<settings_save::RunningSetting>) -> ImportResult<bool> {
         let settings = Vec::from_iter(settings.into_iter().map(|given| (given.key, given.value)));
         self.count_request(settings.iter().map(|(key, value)| key.len() + value.len()).sum())?;
-        let texts =
-            settings.iter().map(|(key, value)| edit_text(&(key.clone(), Some(value.clone()))));
+        let edits =
+            Vec::from_iter(settings.iter().map(|(key, value)| (key.clone(), Some(value.clone()))));
+        let texts = Vec::from_iter(edits.iter().map(edit_text));
         let no_dry_run = self.check_no_dry_run("save settings");
-        let check = |blocks: &RunBlocks| no_dry_run.and_then(|()| blocks.check_save(&settings));
-        self.run_block("settings-save.save", &Vec::from_iter(texts), check, |node, state| {
+        let check = |blocks: &RunBlocks| no_dry_run.and_then(|()| blocks.check_save(&edits));
+        self.run_block("settings-save.save", &texts, check, |node, state| {
             state.save_settings(node, &settings, node.host().is_mock_node())
         })
         .await
