@@ -88,6 +88,11 @@ impl Scope {
         }
     }
 
+    /// Returns `true` if the list's grants are interfaces, so that it works only with an import.
+    pub fn needs_import(self) -> bool {
+        !matches!(self, Self::OperatorArguments | Self::SkipConfirmation | Self::ExceptionFlags)
+    }
+
     /// Returns `true` if a plugin without this list may do everything. Otherwise it gets the
     /// default list, or nothing.
     pub fn is_optional(self) -> bool {

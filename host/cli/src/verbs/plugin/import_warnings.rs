@@ -3,20 +3,6 @@ use quorate_contract::{Impact, Manifest};
 use quorate_engine::Capability;
 use quorate_ports::{Scope, Scopes};
 
-/// The lists that work only with an interface.
-const LISTS: [Scope; 10] = [
-    Scope::NodetoolCommands,
-    Scope::Tables,
-    Scope::WritableTables,
-    Scope::Directories,
-    Scope::WritableDirectories,
-    Scope::Beans,
-    Scope::JmxOperations,
-    Scope::WritableAttributes,
-    Scope::Settings,
-    Scope::SavedSettings,
-];
-
 /// Returns warnings for the author. A project without a world imports what its code calls.
 pub(super) fn import_warnings(
     manifest: &Manifest,
@@ -28,7 +14,8 @@ pub(super) fn import_warnings(
     let is_imported = |name: &&str| imports.iter().any(|import| import.name() == *name);
     let is_listed = |scope| scopes.lists().any(|(own, list)| own == scope && !list.is_empty());
     let programs = (!manifest.programs.is_empty()).then(|| ("programs".into(), &["shell"][..]));
-    let listed = LISTS.into_iter().filter(|scope| is_listed(*scope));
+    let lists = || Scope::ALL.iter().copied().filter(|scope| scope.needs_import());
+    let listed = lists().filter(|scope| is_listed(*scope));
     for (key, names) in listed.map(|scope| (scope.to_string(), scope.grants())).chain(programs) {
         if !names.iter().any(is_imported) {
             let cure = match has_world {
@@ -45,7 +32,7 @@ pub(super) fn import_warnings(
         true => format!(", or remove {} from wit/world.wit", line(name)),
         false => String::new(),
     };
-    for scope in LISTS.into_iter().filter(|scope| !is_listed(*scope)) {
+    for scope in lists().filter(|scope| !is_listed(*scope)) {
         let (name, is_needed) = (scope.grants()[0], !scope.is_optional() && scope != Scope::Beans);
         if is_imported(&name) && (is_needed || scope == Scope::NodetoolCommands) {
             let effect = if is_needed { "every call is denied" } else { "it may run any command" };
