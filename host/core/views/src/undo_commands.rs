@@ -5,6 +5,7 @@ use quorate_journal::{ArgumentRole, ChangedAttribute, JobView, ResultNote, Store
 use serde::Serialize;
 use serde_json::Value;
 use std::{
+    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     fmt::Write,
 };
@@ -20,7 +21,7 @@ pub struct UndoCommand<'a> {
     nodes: Vec<String>,
     /// `false` if the nodes only may have the change.
     certain: bool,
-    text: String,
+    text: Cow<'a, str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     attributes: Vec<OldAttribute<'a>>,
 }
@@ -37,9 +38,9 @@ struct OldAttribute<'a> {
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
 struct NodeUndo<'a> {
     certain: bool,
-    arguments: BTreeMap<String, Vec<String>>,
-    keep: Vec<String>,
-    text: String,
+    arguments: Cow<'a, BTreeMap<String, Vec<String>>>,
+    keep: Cow<'a, [String]>,
+    text: Cow<'a, str>,
     attributes: Vec<OldAttribute<'a>>,
 }
 
@@ -63,7 +64,9 @@ pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     let mut groups = BTreeMap::<_, Vec<String>>::new();
     let mut noted = BTreeSet::new();
     for (node, note, certain) in view.notes.undo_notes() {
-        if let ResultNote::Undo { arguments, keep, text, .. } = note.clone() {
+        if let ResultNote::Undo { arguments, keep, text, .. } = note {
+            let (arguments, text) = (Cow::Borrowed(arguments), Cow::Borrowed(text.as_str()));
+            let keep = Cow::Borrowed(keep.as_slice());
             let undo = NodeUndo { certain, arguments, keep, text, attributes: Vec::new() };
             groups.entry(undo).or_default().push(view.key(node).0.clone());
             noted.insert(node);
@@ -80,8 +83,9 @@ pub fn undo_commands(view: &JobView) -> Vec<UndoCommand<'_>> {
     let commands = groups.into_iter().map(|(undo, nodes)| {
         let NodeUndo { certain, arguments, keep, text, attributes } = undo;
         let is_whole = has_one_ring && nodes.len() == view.definition.topology.nodes.len();
-        let line = (!arguments.is_empty())
-            .then(|| spec.follow_up_line((&arguments, &keep), &nodes, is_whole, &roles.spellings));
+        let line = (!arguments.is_empty()).then(|| {
+            spec.follow_up_line((&*arguments, &*keep), &nodes, is_whole, &roles.spellings)
+        });
         UndoCommand { line, nodes, certain, text, attributes }
     });
     commands.collect()
@@ -101,7 +105,8 @@ fn attribute_undo<'a>(
     }));
     let certain = changes().all(ChangedAttribute::is_certain);
     if let Some(arguments) = undo_argument(view, written) {
-        return NodeUndo { certain, arguments, keep, text: String::new(), attributes };
+        let (arguments, keep) = (Cow::Owned(arguments), Cow::Owned(keep));
+        return NodeUndo { certain, arguments, keep, attributes, ..NodeUndo::default() };
     }
     let shown = changes().take(MAX_SHOWN_ATTRIBUTES);
     let mut old = Vec::from_iter(shown.map(|change| {
@@ -115,7 +120,7 @@ fn attribute_undo<'a>(
         old.push(format!("`--output json` has {} more", attributes.len() - old.len()));
     }
     let text = format!("{}; a restart resets what the job has not saved", old.join("; "));
-    NodeUndo { certain, text, attributes, ..NodeUndo::default() }
+    NodeUndo { certain, text: text.into(), attributes, ..NodeUndo::default() }
 }
 
 /// Returns the argument with the role `attribute-value` and the old value, if that fits all
