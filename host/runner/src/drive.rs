@@ -22,7 +22,6 @@ mod wall_clock;
 
 use crate::{
     RunnerEvent,
-    action_io::output_storage::RunOutputs,
     clock_wait::SuspendDetector,
     host_calls::{
         CleanupTasks, DriverMessage, JobRepairs, OwnStops, PeerTargets, UnsettledActions,
@@ -230,7 +229,7 @@ struct Driver {
     suspend_detector: SuspendDetector,
     runs: JoinSet<()>,
     login_slots: LoginSlots,
-    handles: BTreeMap<NodeId, (AbortHandle, Arc<RunOutputs>, tokio::sync::watch::Receiver<bool>)>,
+    handles: BTreeMap<NodeId, node_runs::RunHandle>,
     /// Runs whose time limit has passed, and that may still journal the end of their action.
     cancelled_runs: BTreeMap<NodeId, AbortHandle>,
     health_waiters: BTreeMap<NodeId, oneshot::Sender<()>>,

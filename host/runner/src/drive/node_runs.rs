@@ -25,7 +25,15 @@ use quorate_ring::{Liveness, NodeId};
 use quorate_schedule::{Impact, JobEvent, NodePhase, Policy, Transition};
 use sha2::{Digest, Sha256};
 use std::sync::{Arc, atomic::Ordering};
-use tokio::task::AbortHandle;
+use tokio::{sync::watch, task::AbortHandle};
+
+/// The driver's hold on a run in progress.
+pub(super) struct RunHandle {
+    task: AbortHandle,
+    outputs: Arc<RunOutputs>,
+    /// `true` while the run sleeps or waits, and so has no action.
+    is_waiting: watch::Receiver<bool>,
+}
 
 impl Driver {
     /// If this transition starts a run, returns the record of its start values, to be journalled
@@ -42,7 +50,7 @@ impl Driver {
     pub(super) fn abort_run(&mut self, node: NodeId) -> Option<AbortHandle> {
         self.health_waiters.remove(&node);
         self.grant_waiters.remove(&node);
-        let (run, ..) = self.handles.remove(&node)?;
+        let run = self.handles.remove(&node)?.task;
         run.abort();
         Some(run)
     }
@@ -199,7 +207,7 @@ impl Driver {
             let _ =
                 messages.send(DriverMessage::RunEnded { node, attempt, outcome, unknown, result });
         });
-        self.handles.insert(node, (handle, outputs, is_waiting));
+        self.handles.insert(node, RunHandle { task: handle, outputs, is_waiting });
     }
 
     /// Returns the guard that closes a node's connection after its run. Returns `None` if a poll,
@@ -366,7 +374,7 @@ impl Driver {
     pub(super) fn cancel_run(&mut self, node: NodeId) {
         self.health_waiters.remove(&node);
         self.grant_waiters.remove(&node);
-        if let Some((run, outputs, mut is_waiting)) = self.handles.remove(&node) {
+        if let Some(RunHandle { task: run, outputs, mut is_waiting }) = self.handles.remove(&node) {
             self.cancelled_runs.insert(node, run.clone());
             let messages = self.messages.clone();
             tokio::spawn(async move {
