@@ -1,5 +1,6 @@
 //! `upgrade` with an install script that swaps the nodes' jars.
 use crate::procedure_helpers::{per_node, split_args};
+use crate::server::ServerEnv;
 use crate::test_env::{CliOutput, TestEnv, write_script};
 use quorate_sim::SimRelease::{self, V3_11_17, V4_0_17, V4_1_9, V5_0_4};
 use quorate_sim::SimSpec;
@@ -49,6 +50,34 @@ async fn upgrade_pauses_after_canary_and_before_sstables() {
     assert_eq!(env.snapshot_counts(), [0; 3]);
     assert_eq!((env.order_rows(), env.launch_counts()), (rows, [1; 3]));
     env.shutdown_unharmed().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn canary_soak_keeps_the_queue_despite_a_crash() {
+    let mut server = ServerEnv::without_cluster(TestEnv::installed(V4_0_17).await, &[]).await;
+    server.add_cluster("prod", &server.env).await;
+    let flags = installer(&server.env, "");
+    let mut client =
+        server.spawn(&format!("upgrade -c prod --to 4.1.9 {flags} --canary-soak 12h --plain"));
+    client.wait_for_line("soaking until").await;
+    let job = client.job_id();
+    client.child.kill().await.unwrap();
+    server.process.child.kill().await.unwrap();
+    server.restart().await;
+
+    let other = server.run("run -c prod --command true --detach").await.code(0).out;
+    let other = other.trim();
+    server
+        .run(&format!("show {other}"))
+        .await
+        .code(0)
+        .assert_stdout(&format!("waiting for task {job}"));
+    assert_eq!(releases(&server.env), [V4_0_17, V4_0_17, V4_1_9]);
+    server.run(&format!("set {job} --soak 1ms")).await.code(0);
+    server.run(&format!("watch {job}")).await.code(0);
+    assert_eq!(releases(&server.env), [V4_1_9; 3]);
+    server.run(&format!("watch {other}")).await.code(0);
+    server.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

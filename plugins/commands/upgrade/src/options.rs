@@ -29,6 +29,8 @@ pub(crate) struct UpgradeOptions<'a> {
     pub(crate) service: Service,
     /// How long a node has to become healthy.
     pub(crate) limit_ms: u64,
+    /// The wait after the canary; `None` for a pause until the operator continues.
+    pub(crate) canary_soak_ms: Option<u64>,
     /// The index of the target mode in [`STORAGE_MODES`].
     pub(crate) storage_mode: usize,
     pub(crate) sstables: bool,
@@ -52,6 +54,7 @@ impl<'a> UpgradeOptions<'a> {
         let mut all = vec![Argument { required: true, ..to }];
         all.extend(Installer::arguments());
         all.extend([
+            argument("canary-soak", Duration, "Wait this long after the canary; do not pause"),
             preset(
                 "roll-back-after",
                 Duration,
@@ -107,6 +110,7 @@ impl<'a> UpgradeOptions<'a> {
             installer: Installer::read(args)?,
             service: Service::read(args)?,
             limit_ms: args.duration_ms("roll-back-after")?.unwrap_or(ROLL_BACK_MINUTES * 60_000),
+            canary_soak_ms: args.duration_ms("canary-soak")?,
             storage_mode,
             sstables: args.flag("sstables")?,
         };
@@ -116,6 +120,9 @@ impl<'a> UpgradeOptions<'a> {
             ("back", "--back cannot be used with --storage-mode or --sstables")
         } else if options.limit_ms == 0 {
             ("roll-back-after", "--roll-back-after must be more than 0")
+        } else if options.canary_soak_ms == Some(0) {
+            // A server keeps the queue for a half-done job only if its plan has a pause or a soak.
+            ("canary-soak", "--canary-soak must be more than 0; use --yes-through roll instead")
         } else if args.integer("sstable-jobs")?.is_some_and(|jobs| jobs < 1) {
             ("sstable-jobs", "--sstable-jobs must be 1 or more")
         } else {

@@ -186,19 +186,25 @@ fn install_stages(options: &UpgradeOptions) -> impl Iterator<Item = Stage> {
     let ahead =
         |name, summary: &str| Stage { select: checked_nodes(), ..Stage::at_once(name, summary) };
     let fetch = options.installer.fetches().then(|| ahead("fetch", &format!("Download {to}")));
+    let rules = format!(
+        "Until every node runs {to}, do not change the schema, run repairs, or add or remove nodes"
+    );
+    // Without the pause, the canary's stage has to tell these rules.
+    let (warning, pause) = match options.canary_soak_ms {
+        Some(_) => (format!(". {rules}"), None),
+        None => (String::new(), Some(format!("Check the canary's log and its clients. {rules}"))),
+    };
     fetch.into_iter().chain([
         ahead("snapshot", "Take a snapshot of every keyspace"),
         Stage {
             select: Select { first: Some(1), ..checked_nodes() },
-            ..replace_stage(options, "canary", &format!("Upgrade one node to {to}"))
+            ..replace_stage(options, "canary", &format!("Upgrade one node to {to}{warning}"))
         },
         Stage {
             select: Select { rest_of: Some("canary".into()), ..checked_nodes() },
             refresh: true,
-            pause: Some(format!(
-                "Check the canary's log and its clients. Until every node runs {to}, do not \
-                 change the schema, run repairs, or add or remove nodes"
-            )),
+            pause,
+            soak_ms: options.canary_soak_ms.unwrap_or_default(),
             ..replace_stage(options, "roll", &format!("Upgrade the other nodes to {to}"))
         },
     ])

@@ -45,7 +45,7 @@ const WITHOUT_APPROVAL: &str = "\
     split-output sstable sstable-jobs sstables stall-after stop-compactions storage-mode store \
     stream table tag tarball tarball-url to tool transfers ttl unset upload validate wait-timeout \
     as recreate-tables roll-back snapshot whole wipe \
-    arguments subcommand ask \
+    arguments subcommand ask canary-soak \
     above attribute bean below ca cert dc factor format ignore issue min-requests min-rise \
     password-from repair-interval require-clients setting waive warn-before watch-clients window";
 

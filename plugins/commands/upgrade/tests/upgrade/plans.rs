@@ -38,9 +38,27 @@ fn pauses_after_canary_and_before_irreversible_stages() {
 }
 
 #[test]
+fn canary_soak_replaces_the_pause() {
+    let stages = plan("4.1.9", json!({"to": "5.0.4", "install": "apt", "canary-soak": 7})).unwrap();
+    assert!(stages.iter().all(|stage| stage.pause.is_none()));
+    let soaks = stages.iter().filter(|stage| stage.soak_ms > 0);
+    assert_eq!(Vec::from_iter(soaks.map(|stage| (&*stage.name, stage.soak_ms))), [("roll", 7)]);
+    let canary = stages.iter().find(|stage| stage.name == "canary").unwrap();
+    assert!(canary.summary.contains("do not change the schema"), "{}", canary.summary);
+}
+
+/// A cluster may have saved the flag.
+#[test]
+fn canary_soak_does_not_delay_a_rollback() {
+    let back = json!({"to": "4.1.9", "install": "apt", "back": true, "canary-soak": 7});
+    assert!(plan("5.0.4", back).unwrap().iter().all(|stage| stage.soak_ms == 0));
+}
+
+#[test]
 fn rejects_impossible_upgrades() {
     for (releases, arguments, told) in [
         ("", json!({"to": "5.0"}), "is not a version"),
+        ("", json!({"to": "5.0.4", "canary-soak": 0}), "use --yes-through roll"),
         ("", json!({"to": "6.0.0"}), "6.0.0 is not supported"),
         ("", json!({"to": "4.1.9", "storage-mode": "NONE"}), "needs Cassandra 5.0"),
         ("", json!({"to": "5.0.4", "tarball-url": "a"}), "needs --sha256"),
