@@ -3,8 +3,9 @@
 import base64
 import hmac
 import time
+from pathlib import Path
 
-from tests.server.ground import Ground, add_idle_cluster
+from tests.server.ground import NO_NODE, Ground, add_idle_cluster, suspend
 from tests.server.mocks import Receiver, webhook_options
 from tests.support.waits import wait_for
 
@@ -47,3 +48,51 @@ def test_delivery_survives_failures_and_restart(ground: Ground) -> None:
     # A repeat has the id and the body of the first try.
     tries = {(it.headers["webhook-id"], it.body) for it in receiver.posts if "pool" not in it.json}
     assert len(tries) == len(dict(tries)) == 4, tries
+
+
+def team_webhooks(directory: Path, **receivers: Receiver) -> Path:
+    """Writes a webhook for each team's label, as an editor on Windows would."""
+    entries = ""
+    for team, receiver in receivers.items():
+        (directory / f"{team}.url").write_text(f"\ufeffhttp://127.0.0.1:{receiver.port}/ \r\n")
+        (directory / f"{team}.key").write_text(team * 32)
+        entries += f"[[webhook]] \r\nurl-file = '{team}.url'\r\nsecret-file = '{team}.key'\r\n"
+        entries += f"labels = {{ team = '{team}' }}\r\nevents = ['suspended']\r\n"
+    (directory / "webhooks.toml").write_text(f"\ufeff{entries}")
+    return directory / "webhooks.toml"
+
+
+def test_each_team_gets_its_own_events_and_their_ends(ground: Ground) -> None:
+    def accepted(receiver: Receiver) -> list[str]:
+        events = {it.json["seq"]: it.json for it in receiver.posts if it.status == 200}
+        return [f"{it['cluster']} {it['event']}" for it in events.values()]
+
+    with (
+        Receiver(status=503) as late,
+        Receiver() as prompt,
+        ground.server("--webhooks", team_webhooks(ground.directory, a=late, b=prompt)) as server,
+    ):
+        add_idle_cluster(server.admin, "moved", team="a")
+        add_idle_cluster(server.admin, "gone", team="b")
+        wait_for("one team's event while the other is down", lambda: late.posts and accepted(prompt))
+        relabelled = {"settings": {"seed-host": NO_NODE}, "labels": {"team": "b"}}
+        server.admin.request("PUT", "clusters/moved?check=false", relabelled).expect(200)
+        server.kill()
+        late.status = 200
+        server.start()
+        server.admin.request("DELETE", "clusters/moved/suspension").expect(204)
+        suspend(server.admin, "moved")
+        server.admin.request("DELETE", "clusters/gone").expect(204)
+        add_idle_cluster(server.admin, "last", team="a")
+        wait_for("all events", lambda: len(accepted(late)) >= 3 and len(accepted(prompt)) >= 3)
+        assert accepted(late) == ["moved suspended", "moved suspension-ended", "last suspended"]
+        assert accepted(prompt) == ["gone suspended", "moved suspended", "gone cluster-removed"]
+
+
+def test_bad_list_of_webhooks_is_refused_at_the_start(ground: Ground) -> None:
+    path = ground.directory / "webhooks.toml"
+    path.write_text("[[webhook]]\nurl-file = 'url'\nsecret-file = 'key'\nevents = ['alarms']\n")
+    for value, cause in [(path, '"alarms" is unknown'), ("https://hooks.invalid/s3cret", "not a URL")]:
+        done = ground.server_in(ground.directory).run("serve", "--listen", "127.0.0.1:0", "--webhooks", value)
+        assert done.returncode == 2 and cause in done.stderr, done
+        assert "s3cret" not in done.stdout + done.stderr

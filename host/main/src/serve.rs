@@ -80,13 +80,30 @@ fn shared_options(args: &ServeArgs) -> Result<Option<SharedOptions>, EngineError
     }))
 }
 
-fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
+fn webhooks(args: &ServeArgs) -> Result<Vec<WebhookFiles>, EngineError> {
     // The error for a missing file would put the URL, which may be a secret, into the log.
-    if args.webhook_url_file.iter().any(|path| path.to_string_lossy().contains("://")) {
+    let is_url = |path: &Path| path.to_string_lossy().contains("://");
+    if args.webhook_url_file.iter().any(|path| is_url(path)) {
         return Err(EngineError::usage("--webhook-url-file takes a file, not a URL")
             .hint("write the URL into a file, and give its path"));
     }
-    let webhook = |url| Some(WebhookFiles { url, secret: args.webhook_secret_file.clone()? });
+    if args.webhooks.as_deref().is_some_and(is_url) {
+        return Err(EngineError::usage("--webhooks takes a TOML file, not a URL")
+            .hint("write the URL into a file, and give its path to --webhook-url-file"));
+    }
+    let webhook = |url| {
+        let secret = args.webhook_secret_file.clone()?;
+        Some(WebhookFiles { url, secret, ..WebhookFiles::default() })
+    };
+    let mut all = Vec::from_iter(args.webhook_url_file.iter().cloned().filter_map(webhook));
+    if let Some(path) = &args.webhooks {
+        quorate_server::add_webhooks_from_file(&mut all, path)?;
+    }
+    Ok(all)
+}
+
+fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
+    let webhooks = webhooks(&args)?;
     Ok(ServerOptions {
         shared: shared_options(&args)?,
         backups: crate::server_backup::schedule(&args.backups)?,
@@ -102,7 +119,7 @@ fn options(args: ServeArgs) -> Result<ServerOptions, EngineError> {
         rate_limit: args.rate_limit,
         probe_interval: Duration::from_millis(args.probe_interval),
         keep_jobs: Duration::from_millis(args.keep_jobs),
-        webhooks: args.webhook_url_file.into_iter().filter_map(webhook).collect(),
+        webhooks,
         sign_on: args.sso.as_deref().map(quorate_server::SignOn::open).transpose()?,
         reset_admin_token: args.reset_admin_token,
         version: VERSION.into(),

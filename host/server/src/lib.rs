@@ -47,6 +47,7 @@ pub use backup::{
     options::{BackupKey, BackupRequest, BackupSchedule},
     restore::{RestoreReport, restore_server},
 };
+pub use notifications::webhook_list::add_webhooks_from_file;
 pub use older_servers::wait_for_older_servers;
 pub use options::{CommandSource, LogSink, ServerOptions, SharedOptions, TlsFiles, WebhookFiles};
 pub use server::Server;

@@ -4,6 +4,8 @@
 pub(crate) mod alarm_posts;
 mod open_alarms;
 pub(crate) mod webhook;
+pub(crate) mod webhook_list;
+mod webhook_scope;
 
 use crate::{
     json::{Audience, Event},

@@ -5,7 +5,14 @@ use ipnet::IpNet;
 use quorate_contract::Manifest;
 use quorate_engine::EngineError;
 use quorate_sql::Postgres;
-use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use serde::Deserialize;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::SocketAddr,
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
 
 /// Lists the commands of this machine: bundled ones, plugins and scripts.
 pub type CommandSource = Arc<dyn Fn() -> Result<Vec<Manifest>, EngineError> + Send + Sync>;
@@ -22,13 +29,34 @@ pub struct TlsFiles {
     pub key: PathBuf,
 }
 
-/// The files of a webhook.
-#[derive(Clone, Debug)]
+/// The files of a webhook, and the limits on its events.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct WebhookFiles {
     /// The file with the URL.
+    #[serde(rename = "url-file")]
     pub url: PathBuf,
     /// The file with the key of the signatures.
+    #[serde(rename = "secret-file")]
     pub secret: PathBuf,
+    /// The labels that the cluster of an event must have.
+    #[serde(default)]
+    pub labels: BTreeMap<String, String>,
+    /// The kinds of events; `None` for all.
+    pub events: Option<BTreeSet<String>>,
+}
+
+impl WebhookFiles {
+    /// Returns `true` if the webhook gets an event of this kind. `has_labels` says whether the
+    /// event's cluster has the webhook's labels, and is `None` for an event without a cluster.
+    /// Such an event may name the clusters of others, so a webhook with labels must ask for it.
+    pub(crate) fn wants(&self, kind: &str, has_labels: Option<bool>) -> bool {
+        let is_named = self.events.as_ref().map(|kinds| kinds.contains(kind));
+        match has_labels {
+            Some(has_labels) => has_labels && is_named.unwrap_or(true),
+            None => is_named.unwrap_or(self.labels.is_empty()),
+        }
+    }
 }
 
 /// The options of a server that shares a PostgreSQL database with others.

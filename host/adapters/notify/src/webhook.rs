@@ -62,7 +62,8 @@ impl WebhookReceiver {
                     )?;
                     Ok(text)
                 };
-                WebAddress::new(&read(path).map_err(|error| error.to_string())?)
+                let text = read(path).map_err(|error| error.to_string())?;
+                WebAddress::new(text.trim_start_matches('\u{feff}'))
             }
         }
     }

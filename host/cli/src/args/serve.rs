@@ -49,6 +49,9 @@ pub struct ServeArgs {
     /// Sign notifications with the key in this file
     #[arg(long, value_name = "FILE", requires = "webhook_url_file")]
     pub webhook_secret_file: Option<PathBuf>,
+    /// TOML file of webhooks with labels and events
+    #[arg(long, value_name = "FILE")]
+    pub webhooks: Option<PathBuf>,
     /// Offer single sign-on as this TOML file says; SIGHUP reloads it
     #[arg(long, value_name = "FILE")]
     pub sso: Option<PathBuf>,

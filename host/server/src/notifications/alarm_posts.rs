@@ -6,6 +6,7 @@ use super::{open_alarms, webhook::Webhook};
 use crate::{
     alarms::{Alarm, AlarmKind, AlarmSet, change_line},
     files::directories::OPEN_ALARMS,
+    options::WebhookFiles,
     state::State,
     store::Head,
 };
@@ -19,6 +20,8 @@ use tokio::{
     task::spawn_blocking,
     time::{Instant, sleep},
 };
+
+const EVENT_KIND: &str = "server-alarm";
 
 const TICK: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -35,10 +38,38 @@ fn is_speaker(state: &State) -> bool {
     peers.find(|peer| peer.is_alive).is_none_or(|first| first.name == state.server_name())
 }
 
-/// Moves `told` one step towards `current`. Returns that alarm, and `true` if it has begun.
-fn next_change(told: &mut AlarmSet, current: &AlarmSet, is_speaker: bool) -> Option<(Alarm, bool)> {
+/// Returns `true` if a webhook's limits let an alarm through. `has_labels` tells whether a cluster
+/// has the webhook's labels.
+fn fits_limits(files: &WebhookFiles, alarm: &Alarm, has_labels: impl Fn(&str) -> bool) -> bool {
+    use AlarmKind::{BackupStore, NodeCertificate, TaskWaiting};
+    let names_cluster = matches!(alarm.kind, BackupStore | NodeCertificate | TaskWaiting)
+        && !alarm.subject.is_empty();
+    let fits = names_cluster.then(|| files.labels.is_empty() || has_labels(&alarm.subject));
+    files.wants(EVENT_KIND, fits)
+}
+
+/// Returns `true` if the webhook gets the alarm's beginning.
+fn is_for_webhook(Webhook { state, name, files, .. }: &Webhook, alarm: &Alarm) -> bool {
+    let has_labels = |cluster: &str| {
+        state.fleet().clusters.get(cluster).is_some_and(|found| found.has_labels(&files.labels))
+    };
+    // The posts of its own alarm find out when it works again.
+    alarm.kind == AlarmKind::Webhook && alarm.subject == *name
+        || fits_limits(files, alarm, has_labels)
+}
+
+/// Moves `told` one step towards `current`. Returns that alarm, and `true` if it has begun. An end
+/// is returned even if its alarm is no longer wanted.
+fn next_change(
+    told: &mut AlarmSet,
+    current: &AlarmSet,
+    is_speaker: bool,
+    is_wanted: impl Fn(&Alarm) -> bool,
+) -> Option<(Alarm, bool)> {
     let mut own = current.iter().filter(|(_, alarm)| is_speaker || !alarm.kind.is_fleet_wide());
-    if let Some((key, alarm)) = own.find(|(key, _)| !told.contains_key(*key)) {
+    if let Some((key, alarm)) =
+        own.find(|(key, alarm)| !told.contains_key(*key) && is_wanted(alarm))
+    {
         told.insert(key.clone(), alarm.clone());
         return Some((alarm.clone(), true));
     }
@@ -71,7 +102,7 @@ fn ended_in_restart(
 fn payload(state: &State, alarm: &rest::Alarm, is_raised: bool) -> String {
     let (Head { seq, hash, .. }, server) = (state.head.borrow().clone(), state.server_name());
     let event = json!({
-        "event": "server-alarm",
+        "event": EVENT_KIND,
         // With a record's number, a receiver could take that record's event for a repeat.
         "seq": 0,
         "audit_head": format!("{seq}:{hash}"),
@@ -123,7 +154,8 @@ async fn post_changes(webhook: &Webhook, open: watch::Sender<Vec<rest::Alarm>>) 
             watched_since = Instant::now();
         }
         let (current, interval) = (state.alarms.current(), state.options.probe_interval);
-        let change = match next_change(&mut told, &current, is_speaker(state)) {
+        let is_wanted = |alarm: &Alarm| is_for_webhook(webhook, alarm);
+        let change = match next_change(&mut told, &current, is_speaker(state), is_wanted) {
             Some((alarm, is_raised)) => Some((alarm.to_json(state.server_name()), is_raised)),
             None => ended_in_restart(&open.borrow(), &current, watched_since.elapsed(), interval)
                 .map(|alarm| (alarm, false)),
@@ -177,6 +209,25 @@ mod tests {
     }
 
     #[test]
+    fn labelled_webhook_gets_its_clusters_alarms_and_their_ends() {
+        let labels = [("team".to_owned(), "a".to_owned())].into();
+        let files = WebhookFiles { labels, ..WebhookFiles::default() };
+        let (alarms, mut told) = (Alarms::default(), AlarmSet::new());
+        let found = ["", "other", "own"].map(|subject| (subject.to_owned(), String::new()));
+        alarms.replace((Disk, None), found.to_vec(), 0);
+        alarms.replace((TaskWaiting, None), found.to_vec(), 0);
+        let mut next = |labelled: &str| {
+            let is_wanted = |alarm: &Alarm| fits_limits(&files, alarm, |name| name == labelled);
+            let change = next_change(&mut told, &alarms.current(), true, is_wanted);
+            change.map(|(alarm, is_raised)| (alarm.kind, alarm.subject, is_raised))
+        };
+        assert_eq!(next("own"), Some((TaskWaiting, "own".to_owned(), true)));
+        assert_eq!((next("own"), next("nobody")), (None, None));
+        alarms.replace((TaskWaiting, None), Vec::new(), 1);
+        assert_eq!(next("nobody"), Some((TaskWaiting, "own".to_owned(), false)));
+    }
+
+    #[test]
     fn one_server_announces_a_fleet_wide_alarm_and_its_end() {
         let mut told = AlarmSet::new();
         let mut posts = |kinds: &[AlarmKind], is_speaker| {
@@ -184,7 +235,9 @@ mod tests {
             for kind in kinds {
                 alarms.replace((*kind, None), vec![Default::default()], 0);
             }
-            let all = std::iter::from_fn(|| next_change(&mut told, &alarms.current(), is_speaker));
+            let all = std::iter::from_fn(|| {
+                next_change(&mut told, &alarms.current(), is_speaker, |_| true)
+            });
             Vec::from_iter(all.map(|(alarm, is_raised)| (alarm.kind, is_raised)))
         };
         assert_eq!(posts(&[Disk, Token], false), [(Disk, true)]);

@@ -1,4 +1,5 @@
 //! Posts events to a webhook, in order and at least once, signed as Standard Webhooks specifies.
+use super::webhook_scope::WebhookScope;
 use crate::{
     alarms::AlarmKind,
     files::directories::file_error,
@@ -60,6 +61,7 @@ pub(crate) struct Webhook {
     pub(super) state: Arc<State>,
     /// The path of the file with its URL, which identifies it across restarts.
     pub(super) name: String,
+    pub(super) files: WebhookFiles,
     receiver: WebhookReceiver,
     key: hmac::Key,
     /// The time since which every post has failed.
@@ -86,7 +88,8 @@ impl Webhook {
         let insert = "INSERT INTO webhook (name, seq) VALUES ($1, $2) ON CONFLICT DO NOTHING";
         let head = state.head.borrow().seq;
         state.reader.query(sql!(insert, &name, head)).await?;
-        Ok(Self { state: state.clone(), name, receiver, key, failing_since: Arc::default() })
+        let (state, files) = (state.clone(), files.clone());
+        Ok(Self { state, name, files, receiver, key, failing_since: Arc::default() })
     }
 
     /// Runs until it is dropped.
@@ -102,13 +105,19 @@ impl Webhook {
     }
 
     /// Stores the number of the last handled entry, if one is given, and returns the stored one.
-    /// Returns `None` if another living server posts to this webhook.
-    async fn position(&self, handled: Option<u64>) -> Result<Option<u64>, Problem> {
-        let mut update = sql!("UPDATE webhook SET seq = coalesce($2, seq)", &self.name, handled);
+    /// `scope` is the scope after that entry, if it may have changed. Returns `None` if another
+    /// living server posts to this webhook.
+    async fn position(
+        &self,
+        handled: Option<u64>,
+        scope: Option<String>,
+    ) -> Result<Option<u64>, Problem> {
+        let text = "UPDATE webhook SET seq = coalesce($2, seq), scope = coalesce($3, scope)";
+        let mut update = sql!(text, &self.name, handled, scope);
         match &self.state.membership {
             None => update.push(" WHERE name = $1"),
             Some(own) => update.push(", sender = ").bind([own.instance.0]).push(
-                " WHERE name = $1 AND (sender = $3 OR $2::bigint IS NULL AND NOT EXISTS
+                " WHERE name = $1 AND (sender = $4 OR $2::bigint IS NULL AND NOT EXISTS
                       (SELECT FROM server WHERE instance = sender AND until > now()))",
             ),
         };
@@ -116,21 +125,35 @@ impl Webhook {
         Ok(self.state.reader.query(update).await?.column()?.pop())
     }
 
+    /// Returns the scope at the stored position.
+    async fn stored_scope(&self) -> Result<WebhookScope, Problem> {
+        let select = sql!("SELECT scope FROM webhook WHERE name = $1", &self.name);
+        let text: String = self.state.reader.query(select).await?.value()?;
+        let mut scope: WebhookScope = serde_json::from_str(&text).map_err(Problem::storage)?;
+        scope.set_labels(&self.files.labels, &self.state.fleet());
+        Ok(scope)
+    }
+
     /// Handles entries for as long as this server is the webhook's sender.
     async fn deliver_all(&self) -> Result<(), Problem> {
         let mut head = self.state.head.subscribe();
-        let Some(mut position) = self.position(None).await? else { return Ok(()) };
+        let Some(mut position) = self.position(None, None).await? else { return Ok(()) };
+        let mut scope = self.stored_scope().await?;
         loop {
             let entries = self.state.entries_after(position).await?;
             for entry in &entries {
                 let body = entry.parse()?;
                 let event = Event::new(&body.record);
                 position = entry.seq;
-                if event.audience == Audience::Webhook {
+                if event.audience != Audience::Webhook && !WebhookScope::depends_on(&body.record) {
+                    continue;
+                }
+                if scope.admit(&self.files, &body.record, &event.clone().into_json(&body)) {
                     self.deliver(entry, &body, event).await;
-                    if self.position(Some(position)).await?.is_none() {
-                        return Ok(());
-                    }
+                }
+                let stored = json!(scope).to_string();
+                if self.position(Some(position), Some(stored)).await?.is_none() {
+                    return Ok(());
                 }
             }
             if entries.is_empty() {
@@ -182,7 +205,7 @@ impl Webhook {
             tokio::time::sleep(pause).await;
             pause = MAX_PAUSE.min(2 * pause);
             // Another server may have become the sender. The caller then stores no position.
-            if self.position(Some(entry.seq - 1)).await.is_ok_and(|it| it.is_none()) {
+            if self.position(Some(entry.seq - 1), None).await.is_ok_and(|it| it.is_none()) {
                 return;
             }
         }

@@ -93,7 +93,7 @@ async fn state_is_the_same_after_each_transaction_of_an_archive() {
 #[tokio::test]
 async fn archive_spares_a_late_webhook_for_a_day() {
     let journal = Journal::new();
-    journal.query(sql!("INSERT INTO webhook VALUES ('chat', 20)"));
+    journal.query(sql!("INSERT INTO webhook (name, seq) VALUES ('chat', 20)"));
     journal.append("admin", vec![journal.checkpoint(90).await]);
     assert_eq!(journal.shorten(NOW).await, 20);
     journal.query(sql!("UPDATE webhook SET seq = 40"));
