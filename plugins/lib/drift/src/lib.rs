@@ -16,6 +16,7 @@ mod location;
 mod option_changes;
 mod reverted;
 mod saving;
+mod saving_tables;
 mod setting;
 #[cfg(test)]
 mod tests;

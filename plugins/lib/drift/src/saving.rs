@@ -1,10 +1,13 @@
 //! Decides which running values may be saved in cassandra.yaml without a restart.
 //!
 //! No start shows whether Cassandra can read such a value. So the file gets Cassandra's own
-//! spelling of it, and only if the checks of a start would pass. Those are stricter than the
-//! setters for the keys of this module. See `DatabaseDescriptor` and `GuardrailsOptions`.
+//! spelling of it, and only if the checks of a start would pass.
 use crate::{
     configuration::NO_SETTINGS_TABLE,
+    saving_tables::{
+        AUDIT_LOG, COMPACTORS, INEXACT_NAMES, LINKED_KEYS, MIN_DEFAULT_COMPACTORS, RANGES,
+        UNSAVABLE, VALIDATIONS,
+    },
     units::{normalize, quantity},
     yaml_settings::{RunningValues, file_value, is_same, preferred_name, query_rows},
 };
@@ -14,53 +17,6 @@ use quorate_lifecycle::{
     setting_edits::SettingEdit, settings::other_names,
 };
 use quorate_sdk::{Cql, Failure, Host, Jmx, Node};
-
-/// `nodetool enableauditlog` does not change the row of this key, so JMX has to show it.
-const AUDIT_LOG: &str = "audit_logging_options.enabled";
-const COMPACTORS: &str = "concurrent_compactors";
-const VALIDATIONS: &str = "concurrent_validations";
-/// The fewest compactors that a node has if its file sets none.
-const MIN_DEFAULT_COMPACTORS: f64 = 2.0;
-
-/// The lowest and the highest value with which Cassandra starts.
-const RANGES: [(&str, f64, f64); 6] = [
-    (COMPACTORS, 1.0, f64::MAX),
-    ("concurrent_counter_writes", 2.0, f64::MAX),
-    ("concurrent_reads", 2.0, f64::MAX),
-    ("concurrent_writes", 2.0, f64::MAX),
-    ("max_space_usable_for_compactions_in_percentage", 0.0, 1.0),
-    ("phi_convict_threshold", 5.0, 16.0),
-];
-
-/// The keys that a start compares with each other, besides the thresholds of one guardrail.
-const LINKED_KEYS: [[&str; 2]; 3] = [
-    ["default_keyspace_rf", "minimum_replication_factor_fail_threshold"],
-    ["default_keyspace_rf", "maximum_replication_factor_fail_threshold"],
-    [
-        "native_transport_min_backoff_on_queue_overload",
-        "native_transport_max_backoff_on_queue_overload",
-    ],
-];
-
-/// The beginnings of the keys that only a restart can prove.
-const UNSAVABLE: [&str; 11] = [
-    // Their rows do not follow their setters, or show another value than the file had.
-    "counter_cache_size",
-    "disk_access_mode",
-    "key_cache_size",
-    "row_cache_size",
-    // A start compares them with other settings or with defaults, which their setters do not.
-    "coordinator_read_size_",
-    "local_read_size_",
-    "native_transport_max_request_data_in_flight",
-    "row_index_read_size_",
-    "sai_sstable_indexes_per_query_",
-    INEXACT_NAMES[0],
-    INEXACT_NAMES[1],
-];
-
-/// Older names that count the system's keyspaces and tables too, unlike the newer ones.
-const INEXACT_NAMES: [&str; 2] = ["keyspace_count_warn_threshold", "table_count_warn_threshold"];
 
 /// Returns `true` if quorate can read the key's running value, and that value names no code.
 pub fn is_savable(key: &str) -> bool {
