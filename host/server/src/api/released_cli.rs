@@ -18,6 +18,17 @@ use std::sync::Arc;
 const ROLES: &str = "reboots-machine begins-maintenance ends-maintenance backup only-reads \
     irreversible drill repair health-check";
 
+/// The argument roles that 93571e54 knows.
+const ARGUMENT_ROLES: &str = "service conf-dir store identifier replication-factor new-machines \
+    keyspaces narrows-scope excluded-tables only-reads never-saved json-output accept-loss \
+    accept-fewer-replicas accept-data-loss also-dead allow-rack-change dead-node new-host \
+    chooses-seeds saved-name cluster-name settings admin admin-password no-auth confirmation \
+    purges-data asks-to-continue deletes-machines maintenance-reason maintenance-time store-key \
+    makes-copy source-cluster";
+
+/// The members of a manifest that are later than 93571e54.
+const LATER_MANIFEST_KEYS: [&str; 2] = ["writable-attributes", "saved-settings"];
+
 /// The permissions that 93571e54 knows.
 const PERMISSIONS: &str = "change-ring override-ring-checks default-login nodetool-files \
     remote-secrets report-repairs report-backups operator-arguments skip-confirmation \
@@ -61,6 +72,16 @@ impl ReleasedCli {
         for manifest in manifests.as_array_mut().into_iter().flatten() {
             keep_names(manifest, "roles", ROLES);
             keep_names(manifest, "permissions", PERMISSIONS);
+            for argument in manifest.get_mut("arguments").into_iter().flat_map(items) {
+                keep_names(argument, "roles", ARGUMENT_ROLES);
+            }
+            if let Some(members) = manifest.as_object_mut() {
+                members.retain(|key, _| !LATER_MANIFEST_KEYS.contains(&key.as_str()));
+            }
+            // Only the dashboard reads the offers.
+            if let Some(help) = manifest.get_mut("help").and_then(Value::as_object_mut) {
+                help.remove("offers");
+            }
             if self == Self::Format5 {
                 keep_keys(manifest, MANIFEST_KEYS);
                 for argument in manifest["arguments"].as_array_mut().into_iter().flatten() {
@@ -69,6 +90,10 @@ impl ReleasedCli {
             }
         }
     }
+}
+
+fn items(list: &mut Value) -> impl Iterator<Item = &mut Value> {
+    list.as_array_mut().into_iter().flatten()
 }
 
 fn keep_names(object: &mut Value, key: &str, names: &str) {
@@ -105,6 +130,10 @@ impl JournalTranslator {
             created.format = created.format.min(self.client as u32);
             let mut roles = json!(created.command.roles);
             keep_names(&mut roles, "command", ROLES);
+            for argument in created.command.arguments.keys() {
+                let of_arguments = roles.get_mut("arguments").into_iter();
+                of_arguments.for_each(|all| keep_names(all, argument, ARGUMENT_ROLES));
+            }
             created.command.roles = serde_json::from_value(roles).map_err(Problem::storage)?;
         }
         let Some((view, client_job)) = self.folds.as_deref_mut() else {

@@ -10,6 +10,10 @@ fn released_cli_gets_manifests_without_later_members() {
     let roles = [r#""replaces-data""#, r#""changes-configuration""#];
     commands("quorate/0.1.0 journal/7").contains(roles[0]).contains(roles[1]);
     commands("quorate/0.1.0").contains(r#""begins-maintenance""#).lacks(roles[0]).lacks(roles[1]);
+    for later in [r#""attribute-value""#, r#""writable-attributes""#, r#""purpose":"roll-back""#] {
+        commands("quorate/0.1.0 journal/7").contains(later);
+        commands("quorate/0.1.0").lacks(later);
+    }
     commands("quorate").contains(r#""name":"restart""#).lacks(r#""roles":"#).lacks(r#""help":{"#);
 }
 
