@@ -107,6 +107,7 @@ mod returning_node;
 mod ring_views;
 mod roll_back;
 mod rolling_order;
+mod runbooks;
 mod scripts;
 mod scrub;
 mod seeds;

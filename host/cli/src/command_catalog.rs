@@ -23,13 +23,13 @@ const GENERATED_VERBS: [&str; 3] = ["help", "par", "plan"];
 
 /// Verbs that quorate got after users could give these names to their own commands. Without a
 /// server, the user's command wins.
-pub(crate) const LATER_VERBS: [&str; 17] = [
+pub(crate) const LATER_VERBS: [&str; 18] = [
     "audit", "check-in", "cql", "findings", "login", "logout", "machines", "node", "queue",
-    "repairs", "schedule", "serve", "server", "shell", "stress", "suspend", "token",
+    "repairs", "runbook", "schedule", "serve", "server", "shell", "stress", "suspend", "token",
 ];
 
 /// The later verbs that a command of a server hides too, since released servers could have it.
-pub(crate) const YIELDING_VERBS: [&str; 4] = ["login", "logout", "machines", "node"];
+pub(crate) const YIELDING_VERBS: [&str; 5] = ["login", "logout", "machines", "node", "runbook"];
 
 /// The name that reaches `serve` if a user's command hides it.
 pub(crate) const SERVE_ALIAS: &str = "quorate-serve";

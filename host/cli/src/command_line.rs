@@ -37,6 +37,8 @@ pub(crate) struct CommandCall<'a> {
     pub(crate) description: AppliedDescription,
     /// The server's template for a new cluster.
     pub(crate) template: Option<String>,
+    /// The operator's reason, for a server.
+    pub(crate) reason: Option<String>,
 }
 
 impl<'a> CommandCall<'a> {
@@ -78,6 +80,7 @@ impl<'a> CommandCall<'a> {
             is_dry_run: mode.dry_run,
             description,
             template: matches.try_get_one(manifest_flags::TEMPLATE_ID).ok().flatten().cloned(),
+            reason: matches.try_get_one(manifest_flags::REASON_ID).ok().flatten().cloned(),
         }))
     }
 

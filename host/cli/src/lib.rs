@@ -35,6 +35,7 @@ mod positional_flags;
 #[cfg(test)]
 mod released_tests;
 mod remote;
+mod runbook;
 mod set_hint;
 mod shell;
 mod stage_question;
@@ -200,6 +201,7 @@ async fn run(binary: &dyn Binary, words: Vec<OsString>) -> Result<u8, EngineErro
         Verb::Cancel(args) => cancel::cancel(&args).await,
         Verb::Set(args) => set::set(&args).await,
         Verb::Skip(args) => skip::skip(&args).await,
+        Verb::Runbook(verb) => verbs::runbook::runbook(verb, &plugins).await,
         Verb::CleanupJobs(args) => cleanup_jobs::cleanup(args).await,
         Verb::Serve(args) => binary.serve(*args).await,
         Verb::Server(ServerVerb::Server(ServersVerb::Migrate { database, format })) => {

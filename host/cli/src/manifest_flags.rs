@@ -26,6 +26,9 @@ pub(crate) const DESCRIPTION_ID: &str = "cluster description";
 /// The id of `--template`, which only commands that create a cluster have.
 pub(crate) const TEMPLATE_ID: &str = "cluster template";
 
+/// The id of `--reason`, which a command has unless it has an argument of that name.
+pub(crate) const REASON_ID: &str = "request reason";
+
 /// Builds a command's subcommand: its own arguments and the flags that all commands have.
 pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let mut command = Command::new(manifest.name.clone()).version(manifest.version.clone());
@@ -68,6 +71,13 @@ pub(crate) fn subcommand(manifest: &Manifest) -> Command {
     let names_nodes = |own: &Argument| own.required && own.value_name.as_deref() == Some("NODE");
     if manifest.arguments.iter().any(names_nodes) {
         command = hide(command, &NodeFilterArgs::IDS);
+    }
+    if manifest.cluster_change != Some(ClusterChange::Create)
+        && !manifest.arguments.iter().any(|own| own.is_spelled("reason"))
+    {
+        let reason = Arg::new(REASON_ID).long("reason").value_name("TEXT").help_heading("Output");
+        command =
+            command.arg(reason.help("With a server: the reason, for approvers and the audit log"));
     }
     if manifest.no_canary.is_some() {
         command = hide(command, &["canary"]);
@@ -224,7 +234,7 @@ pub(crate) fn taken_flags(manifest: &Manifest) -> BTreeSet<String> {
     let shared = subcommand(&Manifest { arguments: Vec::new(), ..manifest.clone() });
     let taken = |name: &str, arg: &Arg| match arg.get_short() {
         Some(short) if name == short.to_string() => Some(format!("-{name}")),
-        _ => has_long(arg, name).then(|| format!("--{name}")),
+        _ => (has_long(arg, name) && arg.get_id() != REASON_ID).then(|| format!("--{name}")),
     };
     let names = manifest.arguments.iter().flat_map(|own| [own.name.as_str(), own.shown_name()]);
     names.filter_map(|name| shared.get_arguments().find_map(|arg| taken(name, arg))).collect()

@@ -18,11 +18,11 @@ mod lookup;
 mod output;
 mod preparation;
 mod production;
-mod script;
+pub(crate) mod script;
 mod secrets;
 mod servers;
 mod terminal_mode;
-mod tokens;
+pub(crate) mod tokens;
 
 use crate::{
     args::{ShellArgs, Verb, cluster_of_variable},

@@ -32,6 +32,7 @@ pub use access::passwords::read_reference;
 pub use clusters::description::AppliedDescription;
 pub use clusters::lifecycle::created_ring;
 pub use clusters::manage::{ClusterChange, ClusterManager, SavedCluster, check_cluster};
+pub use clusters::protection::runbook_consent_error;
 pub use control::cleanup_jobs::{CleanupRequest, RemovedJob};
 pub use control::export_import::{ExportRequest, TransferredJob};
 pub use control::send_instruction::InstructionDelivery;

@@ -21,6 +21,7 @@ mod released_cli;
 mod restore_review;
 mod route;
 mod routes;
+mod runbooks;
 mod schedules;
 mod schemas;
 mod servers;

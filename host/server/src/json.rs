@@ -6,12 +6,14 @@ pub(crate) mod findings;
 mod healing_events;
 mod lifecycle_events;
 mod person_events;
+mod runbooks;
 mod servers;
 mod tasks;
 
 pub(crate) use alarms::alarms_json;
 pub(crate) use audience::Audience;
 pub(crate) use events::Event;
+pub(crate) use runbooks::{read_runbook, read_runbooks, runbook_json};
 pub(crate) use servers::servers_json;
 pub(crate) use tasks::{task_json, task_with_reason};
 

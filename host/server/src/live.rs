@@ -84,6 +84,8 @@ pub(crate) struct Live {
     pub(crate) cluster_reports: SharedReads<Arc<NodeReport>>,
     pub(crate) node_logs: SharedReads<Arc<NodeLog>>,
     pub(crate) backup_lists: SharedReads<Arc<BackupList>>,
+    /// The plans of tasks that wait for an approval.
+    pub(crate) previews: SharedReads<quorate_rest::Preview>,
     pub(crate) commands: SharedReads<Arc<[Manifest]>>,
     /// Wakes the coverage monitor.
     pub(crate) history_changed: Notify,

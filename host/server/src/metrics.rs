@@ -235,6 +235,8 @@ impl Samples {
             let is_held = task.phase == Phase::Running && task.held.is_some();
             *held.entry(task.cluster.as_str()).or_default() += u32::from(is_held);
             let reason = match &verdict {
+                // A step may be days old when its turn comes. A long wait has the server's alarm.
+                _ if task.step.is_some() => continue,
                 Verdict::Wait(reason) => reason.kind(),
                 // Any other such task is started before the next scrape.
                 Verdict::Start => "server-busy",

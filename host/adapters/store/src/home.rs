@@ -66,6 +66,18 @@ impl Home {
         self.root.join("jobs")
     }
 
+    /// Returns the directory of the runbooks that run without a server. An unfinished one is a file
+    /// with its id as the name. Its jobs have the ids `RUNBOOK-NUMBER`.
+    pub fn runbooks(&self) -> PathBuf {
+        self.root.join("runbooks")
+    }
+
+    /// Returns the id of the unfinished runbook that has this job as a step.
+    pub fn unfinished_runbook_of<'a>(&self, job: &'a quorate_ports::JobId) -> Option<&'a str> {
+        let (runbook, _) = job.0.rsplit_once('-')?;
+        self.runbooks().join(runbook).is_file().then_some(runbook)
+    }
+
     /// Returns the directory of files that can be regenerated.
     pub fn cache(&self) -> PathBuf {
         self.root.join("cache")

@@ -22,6 +22,7 @@ mod order;
 mod plugin;
 mod provider;
 mod repairs;
+mod runbook;
 mod schedule;
 mod secret_reference;
 mod serve;
@@ -69,6 +70,7 @@ pub(crate) use plugin::{
 };
 pub(crate) use provider::ProviderArgs;
 pub(crate) use repairs::{RepairStatusArgs, RepairsArgs, RepairsVerb};
+pub(crate) use runbook::{RunbookStartArgs, RunbookVerb};
 pub(crate) use schedule::{ScheduleAddArgs, ScheduleVerb};
 pub use serve::ServeArgs;
 pub use server_backup::{BackupPlaceArgs, BackupScheduleArgs};
@@ -150,6 +152,9 @@ pub(crate) enum Verb {
     Set(SetArgs),
     /// Skip one node of a job
     Skip(SkipArgs),
+    /// Run a file of commands in order, on one cluster after another
+    #[command(subcommand)]
+    Runbook(RunbookVerb),
     /// Delete the records of old jobs
     CleanupJobs(CleanupArgs),
     /// Run a server with queues, schedules and a REST API

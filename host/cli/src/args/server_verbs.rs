@@ -65,7 +65,7 @@ pub(crate) enum QueueVerb {
     },
     /// Approve another operator's task that weakens a safety check
     Approve {
-        /// Task id, or a prefix of it
+        /// Task id or a prefix of it, or a runbook's id for all its steps
         task: String,
         /// Revision of the task that you have read, as `quorate queue` names it [default: 1]
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]

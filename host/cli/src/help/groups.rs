@@ -19,7 +19,11 @@ pub(super) const GROUPS: [Group; 8] = [
             (60, &["topology", "plan"]),
         ],
     },
-    Group { title: "Change nodes", declared: Some(HelpGroup::Nodes), verbs: &[(60, &["par"])] },
+    Group {
+        title: "Change nodes",
+        declared: Some(HelpGroup::Nodes),
+        verbs: &[(60, &["par", "runbook"])],
+    },
     Group {
         title: "Repair, back up and maintain data",
         declared: Some(HelpGroup::Data),

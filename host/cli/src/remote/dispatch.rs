@@ -64,7 +64,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         super::consent::warn_of_outage(client, &target, &request, &call).await?;
         return match call.is_plan {
             true => inspection::plan(client, &target, &request, call.is_dry_run, &call.show),
-            false => run_tasks::launch(client, &target, &request, call.show).await,
+            false => run_tasks::launch(client, &target, &request, call.reason, call.show).await,
         };
     }
     match command_line::parse_verb(&matches)? {
@@ -88,6 +88,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
         Verb::Cancel(args) => instructions::cancel(client, &args).await,
         Verb::Set(args) => instructions::set(client, &args),
         Verb::Skip(args) => instructions::skip(client, &args),
+        Verb::Runbook(verb) => super::runbook::run(verb, client, &commands).await,
         Verb::Plugin(args) => match args.verb {
             PluginVerb::List { output } => plugins::list(client, output),
             PluginVerb::Why { job, output } => plugins::why(client, &job, output),
@@ -177,6 +178,9 @@ fn parse_request(
     let call = CommandCall::from_matches(&commands, &matches)?.ok_or_else(no_command)?;
     if call.is_plan {
         return Err(EngineError::usage("a schedule cannot have --dry-run"));
+    }
+    if call.reason.is_some() {
+        return Err(EngineError::usage("a schedule cannot have --reason"));
     }
     refuse_cluster_change(call.manifest)?;
     match requests::for_command(client, &call)? {

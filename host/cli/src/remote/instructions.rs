@@ -85,6 +85,12 @@ pub(super) async fn cancel(client: &ApiClient, args: &CancelArgs) -> Result<u8, 
     let body = Instruction::Cancel { kill: args.kill };
     let confirm = |_: Vec<&str>| verbs::cancel::confirmation(&task.job_id(), args.kill);
     let is_followed = instruct(client, &task, &body, confirm)?;
+    if let Some(step) = task.step.as_ref().filter(|step| step.is_open) {
+        let id = &step.runbook;
+        print_line(&with_invoked_name(&format!(
+            "its runbook {id} is cancelled too, on all clusters; see `quorate runbook show {id}`"
+        )));
+    }
     // A task that has never begun has no job, and leaves nothing.
     if let Ok(view) = History::read(client, &task).and_then(|history| history.required_view()) {
         verbs::cancel::print_leftovers(&view);

@@ -19,6 +19,9 @@ pub(super) fn run(args: QueueArgs, client: &ApiClient) -> Result<(), EngineError
     let (task, action, result) = match args.verb {
         Some(QueueVerb::Front { task }) => (task, "front".into(), "is at the front of its queue"),
         Some(QueueVerb::Approve { task, revision }) => {
+            if let Ok(runbook) = super::runbook::read(client, &task) {
+                return super::runbook::approve(client, &runbook);
+            }
             let query = revision.map(|number| ("revision", number.to_string()));
             (task, with_query("approve", query), "is approved")
         }

@@ -1,10 +1,10 @@
 //! Turns parsed flags into a request for a server, and uploads the files that they name.
 use super::api_client::{ApiClient, with_query};
-use crate::command_line::CommandCall;
+use crate::{command_line::CommandCall, runbook::file::split_path};
 use data_encoding::HEXLOWER;
-use quorate_contract::{Argument, ArgumentKind};
+use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_engine::EngineError;
-use quorate_fleet::{ArgumentInput, BlobReference, TaskRequest, takes_file};
+use quorate_fleet::{BlobReference, TaskRequest, takes_file};
 use quorate_rest::Cluster;
 use quorate_spec::Spec;
 use sha2::{Digest, Sha256};
@@ -98,23 +98,27 @@ pub(super) fn for_command(
     call: &CommandCall<'_>,
 ) -> Result<(ClusterTarget, TaskRequest), EngineError> {
     let (target, mut request) = from_spec(&call.spec)?;
-    for argument in call.manifest.arguments.iter().filter(|it| takes_file(it)) {
-        let texts = match request.arguments.get_mut(&argument.name) {
-            _ if argument.trailing => &mut request.words[..],
-            Some(ArgumentInput::Text(text)) => std::slice::from_mut(text),
-            Some(ArgumentInput::List(texts)) => &mut texts[..],
-            Some(ArgumentInput::Flag(_)) | None => continue,
-        };
-        for text in texts {
+    upload_files(client, call.manifest, &mut request)?;
+    Ok((target, request))
+}
+
+/// Uploads the files that a request names, and replaces their paths with references.
+pub(super) fn upload_files(
+    client: &ApiClient,
+    command: &Manifest,
+    request: &mut TaskRequest,
+) -> Result<(), EngineError> {
+    for argument in command.arguments.iter().filter(|argument| takes_file(argument)) {
+        for text in request.texts_mut(argument) {
             *text = upload(client, argument, text)?;
         }
     }
-    Ok((target, request))
+    Ok(())
 }
 
 /// Opens a file that can be read twice, and returns it with its digest. The text of a `file`
 /// argument may come from a pipe, and is therefore copied.
-fn open_and_hash(path: &str, is_text: bool) -> io::Result<(File, String)> {
+pub(crate) fn open_and_hash(path: &str, is_text: bool) -> io::Result<(File, String)> {
     let mut file = match fs::metadata(path)?.is_file() {
         true => File::open(path)?,
         false if is_text => {
@@ -136,7 +140,7 @@ fn open_and_hash(path: &str, is_text: bool) -> io::Result<(File, String)> {
 /// Uploads the file that a value names. Returns the value for the request.
 fn upload(client: &ApiClient, argument: &Argument, text: &str) -> Result<String, EngineError> {
     let is_text = argument.kind == ArgumentKind::File;
-    let (path, rest) = text.split_at(text.find(':').filter(|_| !is_text).unwrap_or(text.len()));
+    let (path, rest) = split_path(argument, text);
     let invalid = |why: String| EngineError::usage(format!("--{}: {why}", argument.name));
     let (file, digest) = open_and_hash(path, is_text)
         .map_err(|error| invalid(format!("cannot read {path}: {error}")))?;

@@ -37,9 +37,10 @@ pub(super) async fn launch(
     client: &ApiClient,
     target: &ClusterTarget,
     request: &TaskRequest,
+    reason: Option<String>,
     show: DisplayArgs,
 ) -> Result<u8, EngineError> {
-    let mut body = NewTask { fail_fast: !show.detach, ..NewTask::default() };
+    let mut body = NewTask { fail_fast: !show.detach, reason, ..NewTask::default() };
     match target {
         ClusterTarget::Named(name) => body.cluster = Some(name.clone()),
         ClusterTarget::Labelled(labels) => body.labels = Some(labels.clone()),

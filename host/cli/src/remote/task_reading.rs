@@ -1,7 +1,11 @@
 //! `show` and `logs` on a server.
 use super::{
-    api_client::ApiClient, follower::Follower, server_jobs::ServerJobs, task::Task,
-    task_list::job_json, task_stream::History,
+    api_client::ApiClient,
+    follower::Follower,
+    server_jobs::ServerJobs,
+    task::{Task, task_path},
+    task_list::job_json,
+    task_stream::History,
 };
 use crate::{
     args::{LogsArgs, OutputFormat, ShowArgs},
@@ -12,9 +16,19 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::TaskState;
-use quorate_rest::ReportedState;
+use quorate_rest::{Preview, ReportedState};
 use quorate_views::date_time;
 use serde_json::json;
+
+/// Returns what a task that waits for an approval would do, with the cluster's health.
+pub(super) fn preview_lines(client: &ApiClient, id: &str) -> Vec<(&'static str, String)> {
+    match client.get::<Preview>(&task_path(id, "/preview")) {
+        Ok(preview) => {
+            preview.lines().into_iter().map(|(name, text)| (name, text.into())).collect()
+        }
+        Err(failure) => vec![("no plan", failure.error.message)],
+    }
+}
 
 /// Returns the lines about a task that its job, if it has one, does not tell.
 fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
@@ -37,6 +51,12 @@ fn task_lines(task: &Task, has_job: bool) -> Vec<(&'static str, String)> {
     } else if task.is_waiting() || task.state.is_any(&[TaskState::Blocked, TaskState::Cancelled]) {
         lines.push(("task", task.state().into()));
     }
+    lines.extend(task.step.iter().map(|step| {
+        ("runbook", format!("{} ({}), step {}/{}", step.runbook, step.name, step.index, step.count))
+    }));
+    lines.extend(task.request_reason.clone().map(|text| ("purpose", text)));
+    let until = task.approved_until.as_ref().and_then(|until| until.to_ms());
+    lines.extend(until.map(|until| ("approved", format!("until {} UTC", date_time(until)))));
     lines.extend(task.reason().map(|(_, text)| ("reason", text.into())));
     lines.extend(task.error().map(|(error, _)| ("error", error_output::warning(&error))));
     lines
@@ -47,8 +67,12 @@ pub(super) fn show(client: &ApiClient, args: &ShowArgs) -> Result<u8, EngineErro
     let History { task, records } = History::read(client, &Task::find(client, &args.job)?)?;
     crate::hint_cluster::remember_name(task.cluster());
     let (mut json, has_job) = (job_json(&task), !records.is_empty());
+    let mut lines = task_lines(&task, has_job);
+    if task.approval.is_some() && args.output == OutputFormat::Text {
+        lines.extend(preview_lines(client, task.id()));
+    }
     match args.output {
-        OutputFormat::Text => task_lines(&task, has_job).iter().for_each(|(name, text)| {
+        OutputFormat::Text => lines.iter().for_each(|(name, text)| {
             let text = with_invoked_name(text).replace('\n', "\n         ");
             print_line(&format!("{name:<8} {text}"));
         }),

@@ -136,12 +136,15 @@ impl<'a> Call<'a> {
             | ["machines" | "server", "list"]
             | ["server", "alarms"]
             | ["repairs", "status"]
+            | ["runbook", "show"]
             | ["node", "show" | "log"]
             | ["cluster" | "schedule" | "token" | "plugin", "list" | "show" | "info" | "why"] => {
                 Effect::Read
             }
             [CQL_VERB] if statement.is_some_and(is_read_only_cql) => Effect::Read,
-            ["pause" | "stop"] | ["findings", "decline"] => Effect::Halt,
+            ["pause" | "stop"] | ["findings", "decline"] | ["runbook", "cancel"] => Effect::Halt,
+            ["runbook", "start"] if self.is_on("dry_run") => Effect::Read,
+            ["runbook", "continue"] => Effect::Change(vec![Subject::AllClusters]),
             ["findings", "accept"] => change_of("finding", Subject::Finding),
             ["findings", "reset"] if self.texts("name").is_empty() => {
                 Effect::Change(vec![Subject::AllClusters])

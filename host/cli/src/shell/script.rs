@@ -14,8 +14,8 @@ use std::{
     sync::LazyLock,
 };
 
-/// The size limit of a script.
-const MAX_BYTES: u64 = 16 << 20;
+/// The size limit of a script, in bytes and in words.
+const SIZE_LIMIT: (u64, &str) = (16 << 20, "16 MiB");
 
 /// Words that can follow a CQL statement which seems complete. They matter only if the statement
 /// has no semicolon: a `DELETE` without its `and` would delete too much.
@@ -28,24 +28,32 @@ static CQL_FLAGS: LazyLock<Option<Command>> =
 
 /// One command of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct ScriptLine {
+pub(crate) struct ScriptLine {
     /// Its place, for errors: `FILE:LINE`.
-    pub(super) location: String,
-    pub(super) text: String,
+    pub(crate) location: String,
+    pub(crate) text: String,
 }
 
 /// Reads a whole script, so that no command can take its lines as input. `-` is standard input.
 pub(super) fn read(path: &Path) -> Result<Vec<ScriptLine>, EngineError> {
+    read_up_to(path, SIZE_LIMIT)
+}
+
+/// Like [`read`], with another size limit.
+pub(crate) fn read_up_to(
+    path: &Path,
+    (max_bytes, limit): (u64, &str),
+) -> Result<Vec<ScriptLine>, EngineError> {
     let is_stdin = path == Path::new("-");
     let name = if is_stdin { "standard input".into() } else { path.display().to_string() };
     let mut bytes = Vec::new();
     let read = match is_stdin {
-        true => io::stdin().take(MAX_BYTES + 1).read_to_end(&mut bytes),
-        false => File::open(path).and_then(|it| it.take(MAX_BYTES + 1).read_to_end(&mut bytes)),
+        true => io::stdin().take(max_bytes + 1).read_to_end(&mut bytes),
+        false => File::open(path).and_then(|it| it.take(max_bytes + 1).read_to_end(&mut bytes)),
     };
     read.map_err(|error| EngineError::usage(format!("cannot read {name}: {error}")))?;
-    if bytes.len() as u64 > MAX_BYTES {
-        return Err(EngineError::usage(format!("cannot read {name}: it is larger than 16 MiB")));
+    if bytes.len() as u64 > max_bytes {
+        return Err(EngineError::usage(format!("cannot read {name}: it is larger than {limit}")));
     }
     Ok(split(decode(&bytes, &name)?, &name))
 }
@@ -56,7 +64,7 @@ fn decode<'a>(bytes: &'a [u8], name: &str) -> Result<&'a str, EngineError> {
         EngineError::usage(what).at(format!("{name}:{line}")).hint("save the file as UTF-8")
     };
     if let Some(at) = bytes.iter().position(|byte| *byte == 0) {
-        return Err(not_utf8(at, "the script is UTF-16, or not text"));
+        return Err(not_utf8(at, "the file is UTF-16, or not text"));
     }
     str::from_utf8(bytes).map_err(|error| not_utf8(error.valid_up_to(), "this line is not UTF-8"))
 }

@@ -3,7 +3,7 @@ use std::ops::Range;
 
 /// The role of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum TokenKind {
+pub(crate) enum TokenKind {
     Word,
     /// `|`
     Pipe,
@@ -15,14 +15,14 @@ pub(super) enum TokenKind {
 
 /// A word or an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Token {
-    pub(super) kind: TokenKind,
+pub(crate) struct Token {
+    pub(crate) kind: TokenKind,
     /// The text without its quotes.
-    pub(super) text: String,
+    pub(crate) text: String,
     /// The bytes of the line that it was made from.
     pub(super) span: Range<usize>,
     /// The line ends inside its quotes, or after a backslash.
-    pub(super) is_unfinished: bool,
+    pub(crate) is_unfinished: bool,
 }
 
 impl Token {
@@ -47,7 +47,7 @@ fn operator(c: char) -> Option<TokenKind> {
 }
 
 /// Returns the tokens before the line's comment, if it has one.
-pub(super) fn tokenize(line: &str) -> Vec<Token> {
+pub(crate) fn tokenize(line: &str) -> Vec<Token> {
     let (mut tokens, mut at) = (Vec::new(), 0);
     while let Some(c) = line[at..].chars().next().filter(|c| *c != '#') {
         let rest = &line[at..];

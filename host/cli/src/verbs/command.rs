@@ -23,9 +23,14 @@ pub(crate) async fn run_call(call: CommandCall<'_>) -> Result<u8, EngineError> {
         is_dry_run,
         description,
         template,
+        reason,
     } = call;
     if template.is_some() {
         return Err(templates_need_server());
+    }
+    if reason.is_some() {
+        return Err(EngineError::usage("--reason needs a server, which has the audit log")
+            .hint("remove it, or add --server URL"));
     }
     if manifest.cluster_change == Some(ClusterChange::Delete) && !is_plan {
         ask_for_cluster_name(&mut spec, &CommandRoles::of(manifest))?;

@@ -23,6 +23,7 @@ pub(crate) mod plan;
 pub(crate) mod plugin;
 pub(crate) mod repairs;
 pub(crate) mod resume;
+pub(crate) mod runbook;
 pub(crate) mod set;
 pub(crate) mod show;
 pub(crate) mod skip;

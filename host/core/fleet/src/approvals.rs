@@ -60,6 +60,31 @@ impl Task {
         Err(Refusal::forbidden("own-task", message, TWO_PEOPLE_HINT))
     }
 
+    /// Returns a new task with the approval that its request and these declared risks need.
+    pub(crate) fn with_approval(
+        mut self,
+        caller: &Token,
+        cluster: &Cluster,
+        risks: &[String],
+    ) -> Self {
+        self.approvals.add_risks(risks.iter().cloned());
+        self.approvals.set_by_admin(caller.role == Role::Admin);
+        self.approvals.ask_for(caller.approval_for(self.weakenings(cluster)), false);
+        self
+    }
+
+    /// Returns `true` if the task waits with an approval that will expire.
+    pub fn has_unused_approval(&self) -> bool {
+        self.approvals.can_expire()
+            && self.phase == Phase::Waiting
+            && !self.has_job
+            && !self.recovery.is_needed()
+    }
+
+    pub(crate) fn has_expired_approval(&self, now: u64) -> bool {
+        self.has_unused_approval() && self.approvals.lasts_until().is_some_and(|until| until <= now)
+    }
+
     /// Makes a new task wait for the approval of a second person, even if the caller is an admin.
     pub fn require_second_person(&mut self, caller: &Token, reason: &str) {
         self.set_requesters(caller);

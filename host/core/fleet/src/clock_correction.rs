@@ -61,6 +61,8 @@ impl Fleet {
             clamp(&mut task.created_at);
             task.started_at.iter_mut().chain(&mut task.ended_at).for_each(clamp);
             task.deferral.iter_mut().for_each(|deferral| clamp(&mut deferral.until));
+            // The next tick gives an approval its whole time again.
+            task.approvals.set_lasts_until(None);
         }
         for cluster in self.clusters.values_mut() {
             // An older suspension may be from before the clock was ahead.

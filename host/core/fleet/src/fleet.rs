@@ -194,6 +194,7 @@ impl Fleet {
         let in_use = |what: String, hint: String| {
             Err(Refusal::conflict("cluster-in-use", format!("cluster {name} has {what}"), &hint))
         };
+        self.check_is_in_no_runbook(name)?;
         if let Some(Task { id, .. }) = self.tasks.values().find(|task| task.cluster == name) {
             let hint = format!("wait for its end, or run `quorate cancel {id}`");
             return in_use(format!("the unfinished task {id}"), hint);
@@ -214,6 +215,7 @@ impl Fleet {
         records.extend(expired.map(|it| Record::SuspensionEnded { cluster: it.name.clone() }));
         records.extend(self.alarm_records(now, limits));
         records.extend(self.healing_records());
+        records.extend(self.approval_records(now));
         records.retain(|it| it.cluster().is_none_or(|it| self.leads_cluster(limits.instance, it)));
         records
     }
@@ -438,13 +440,16 @@ impl Fleet {
     }
 
     fn change_task(&mut self, id: &str, change: &TaskChange, at: u64) {
-        if let TaskChange::StillDone(_) = change {
-            // Its end has been counted, and is no new success of its schedule.
-            self.tasks.remove(id);
-        }
         let Some(task) = self.tasks.get_mut(id) else { return };
         let earlier_result = task.result;
         task.apply(change, at);
+        if let TaskChange::StillDone(_) | TaskChange::StepClosed(_) = change {
+            // Neither is the end of a run, so neither counts for a cluster or a schedule.
+            if task.phase == Phase::Ended {
+                self.tasks.remove(id);
+            }
+            return;
+        }
         if let Some(cluster) = self.clusters.get(&task.cluster) {
             self.healing.note_task(cluster, task, change, at);
         }

@@ -8,6 +8,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod alarms;
+mod approval_expiry;
 mod approvals;
 mod argument_rules;
 mod check;
@@ -39,11 +40,15 @@ mod restoration_state;
 mod rollback;
 mod room;
 mod run_outcome;
+mod runbook_limits;
+mod runbook_order;
+mod runbooks;
 mod schedule;
 mod scheduled_defaults;
 mod sign_on;
 mod slots;
 mod task;
+mod task_changes;
 mod task_control;
 mod timing;
 mod token;
@@ -95,10 +100,19 @@ pub use repair_schedules::RepairSchedules;
 pub use request::{ArgumentInput, ContinueOptions, NAME_PATTERN, TaskRequest};
 pub use restoration_state::Restoration;
 pub use run_outcome::{JobReport, RefusalCause, RunOutcome, StopReason};
+pub use runbook_limits::{
+    MAX_RUNBOOK_LINES, MAX_RUNBOOK_NAME_CHARS, MAX_RUNBOOK_STEPS, changed_since_start,
+    check_runbook, check_runbook_line, check_same_plugins,
+};
+pub use runbook_order::{OpenStep, RunbookOrder, StepWait};
+pub use runbooks::{
+    RunbookCluster, RunbookLine, RunbookSubmission, cannot_skip_first_step,
+    cannot_skip_running_step, goes_on_with_runbook, nothing_to_skip,
+};
 pub use schedule::{Overlap, Schedule, ScheduleSpec};
 pub use task::{
-    Approval, ApprovalState, Deferral, Halt, Needs, Parking, Phase, Recovery, TASK_STATES, Task,
-    TaskChange, TaskError, TaskResult, TaskState, WorkKind,
+    Approval, ApprovalState, Deferral, Halt, Needs, Parking, Phase, Recovery, Step, StepEnd,
+    TASK_STATES, Task, TaskChange, TaskError, TaskResult, TaskState, WorkKind,
 };
 pub use task_control::Submission;
 pub use timing::{Timing, parse_period};

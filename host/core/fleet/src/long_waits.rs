@@ -26,7 +26,12 @@ pub struct LongWaits(BTreeMap<String, Wait>);
 
 fn unplanned_reason(verdict: &Verdict<'_>) -> Option<&'static str> {
     match verdict {
-        Verdict::Wait(WaitReason::Suspended(_) | WaitReason::Window(_) | WaitReason::Canary(_))
+        Verdict::Wait(
+            WaitReason::Suspended(_)
+            | WaitReason::Window(_)
+            | WaitReason::Canary(_)
+            | WaitReason::Runbook(_),
+        )
         | Verdict::Run
         | Verdict::Park(_)
         | Verdict::Blocked => None,
@@ -75,8 +80,10 @@ impl LongWaits {
                 let first_seen = self.0.get(&task.id).map_or(now, |wait| wait.first_seen);
                 self.0.insert(task.id.clone(), Wait { first_seen, last_seen: now, reason });
             }
+            // A step may be days old when its turn comes.
+            let least_wait_ms = if task.step.is_some() { MIN_AGE_MS } else { MIN_WAIT_MS };
             if let Some(wait) = self.0.get(&task.id)
-                && wait.first_seen + MIN_WAIT_MS <= wait.last_seen
+                && wait.first_seen + least_wait_ms <= wait.last_seen
             {
                 let (subject, text) = describe(task, wait.reason);
                 alarms.entry(subject).or_insert(text);

@@ -11,6 +11,7 @@ use crate::{
     record::Record,
     room::Room,
     run_outcome::MAX_RECOVERY_DELAY_MS,
+    runbook_order::{RunbookOrders, StepWait},
     task::{Approval, Deferral, Phase, Task, TaskChange, WorkKind},
 };
 use quorate_schedule::Windows;
@@ -40,6 +41,8 @@ pub enum WaitReason<'a> {
     Approval(&'a Approval),
     /// This task on another cluster must be done first.
     Canary(&'a str),
+    /// Its turn in its runbook has not come.
+    Runbook(StepWait<'a>),
     /// The cluster is suspended.
     Suspended(&'a Suspension),
     /// These windows are closed.
@@ -74,7 +77,7 @@ pub enum Verdict<'a> {
 }
 
 /// Returns the windows in which a task may work.
-fn windows_of(cluster: &Cluster, task: &Task) -> Windows {
+pub(crate) fn windows_of(cluster: &Cluster, task: &Task) -> Windows {
     // Every decision about a queue comes here, and most tasks need no `Spec` for the answer.
     let has_windows = !task.request.between.is_empty()
         || !task.request.not_between.is_empty()
@@ -115,10 +118,15 @@ fn deferral_of(task: &Task, now: u64) -> Option<&Deferral> {
     task.deferral.as_ref().filter(|it| now < it.until && it.until - now <= longest)
 }
 
-/// Returns the reason why a waiting task may not begin, whatever the other tasks do.
-fn own_reason<'a>(cluster: &'a Cluster, task: &'a Task, now: u64) -> Option<WaitReason<'a>> {
-    let approval = task.approvals.missing().map(WaitReason::Approval);
-    approval
+/// Returns the reason why a waiting task may not begin, whatever its cluster's other tasks do.
+fn own_reason<'a>(
+    cluster: &'a Cluster,
+    task: &'a Task,
+    runbooks: &RunbookOrders<'a>,
+    now: u64,
+) -> Option<WaitReason<'a>> {
+    (runbooks.wait_of(task).map(WaitReason::Runbook))
+        .or_else(|| task.approvals.missing().map(WaitReason::Approval))
         .or_else(|| task.canary.as_deref().map(WaitReason::Canary))
         .or_else(|| pause_reason(cluster, task, now))
         .or_else(|| deferral_of(task, now).map(WaitReason::Deferred))
@@ -155,6 +163,7 @@ fn yields_to_backup(task: &Task) -> bool {
 fn judge<'a>(
     cluster: &'a Cluster,
     mut tasks: Vec<&'a Task>,
+    runbooks: &RunbookOrders<'a>,
     now: u64,
 ) -> Vec<(&'a Task, Verdict<'a>)> {
     tasks.sort_by_key(|task| (!is_active(task), task.position));
@@ -168,7 +177,7 @@ fn judge<'a>(
         is_backup(task)
             && holder.is_none()
             && task.phase == Phase::Waiting
-            && own_reason(cluster, task, now).is_none()
+            && own_reason(cluster, task, runbooks, now).is_none()
     });
     let mut overtaker = None;
     let mut is_lock_wanted = disruptive().any(is_taking_lock);
@@ -182,7 +191,7 @@ fn judge<'a>(
             // One of its nodes may be down, so only a failed try delays it.
             Phase::Waiting if task.recovery.is_needed() => deferral_of(task, now)
                 .map_or(Verdict::Start, |it| Verdict::Wait(WaitReason::Deferred(it))),
-            Phase::Waiting => match own_reason(cluster, task, now) {
+            Phase::Waiting => match own_reason(cluster, task, runbooks, now) {
                 Some(reason) => {
                     // The foreign lease would refuse later tasks too, and they must not win it.
                     if matches!(reason, WaitReason::Deferred(it) if it.is_locked_out)
@@ -238,6 +247,7 @@ impl WaitReason<'_> {
         match self {
             Self::Approval(_) => "approval",
             Self::Canary(_) => "canary",
+            Self::Runbook(_) => "runbook",
             Self::Suspended(_) => "suspended",
             Self::Window(_) => "window",
             Self::Deferred(Deferral { is_locked_out: true, .. }) => "cluster-lock",
@@ -271,8 +281,10 @@ impl Fleet {
     /// Returns a cluster's unfinished tasks in queue order, each with the decision about it.
     pub fn queue(&self, cluster: &str, now: u64, limits: &Limits) -> Vec<(&Task, Verdict<'_>)> {
         let Some(cluster) = self.clusters.get(cluster) else { return Vec::new() };
-        let tasks = self.tasks.values().filter(|task| task.cluster == cluster.name).collect();
-        let mut verdicts = judge(cluster, tasks, now);
+        let tasks = Vec::from_iter(self.tasks.values().filter(|task| task.cluster == cluster.name));
+        let has_steps = tasks.iter().any(|task| task.step.is_some());
+        let runbooks = RunbookOrders::new(self.tasks.values().take_while(|_| has_steps));
+        let mut verdicts = judge(cluster, tasks, &runbooks, now);
         let leader = self.leader(&cluster.pool()).map(|leader| leader.instance);
         if limits.instance.is_some() && leader.is_none() {
             for (_, verdict) in verdicts.iter_mut().filter(|(_, it)| *it == Verdict::Start) {
@@ -301,7 +313,9 @@ impl Fleet {
         self.tasks
             .values()
             .for_each(|task| by_cluster.entry(&task.cluster).or_default().push(task));
-        let queue = |(name, tasks)| Some(judge(self.clusters.get::<str>(name)?, tasks, now));
+        let runbooks = RunbookOrders::new(self.tasks.values());
+        let queue =
+            |(name, tasks)| Some(judge(self.clusters.get::<str>(name)?, tasks, &runbooks, now));
         by_cluster.into_iter().filter_map(queue).flatten().collect()
     }
 
@@ -337,7 +351,7 @@ impl Fleet {
         verdicts.retain(|(task, _)| self.leads_cluster(limits.instance, &task.cluster));
         verdicts.sort_by_key(|(task, _)| task.position);
         let mut room = self.room(limits.instance, limits.max_running);
-        let mut records = Vec::new();
+        let (mut records, mut runbooks) = (Vec::new(), RunbookOrders::new(self.tasks.values()));
         for (task, verdict) in verdicts {
             let mut park = |reason: Option<WaitReason<'_>>| {
                 let reason = reason.filter(|_| !task.is_stopping() && task.parking.is_possible());
@@ -352,7 +366,11 @@ impl Fleet {
                     records.push(Record::task(task, TaskChange::Started));
                 }
                 Verdict::Start if starts == 0 && is_paced(task, now) => {}
+                // Another cluster has just taken the turn, or the next tick withdraws the approval.
+                Verdict::Start
+                    if runbooks.wait_of(task).is_some() || task.has_expired_approval(now) => {}
                 Verdict::Start if self.has_room_for(task, &room) => {
+                    runbooks.note_start(task);
                     starts -= usize::from(is_paced(task, now));
                     room.add(task);
                     records.push(Record::task(task, TaskChange::Started));

@@ -338,9 +338,25 @@ impl TaskRequest {
         Ok(())
     }
 
+    /// Returns the values that this request gives an argument of its command.
+    pub fn texts_mut(&mut self, argument: &quorate_contract::Argument) -> &mut [String] {
+        match self.arguments.get_mut(&argument.name) {
+            _ if argument.trailing => &mut self.words,
+            Some(ArgumentInput::Text(text)) => std::slice::from_mut(text),
+            Some(ArgumentInput::List(texts)) => texts,
+            Some(ArgumentInput::Flag(_)) | None => &mut [],
+        }
+    }
+
     /// Returns `true` if none of quorate's flags leaves out a node.
     pub fn selects_all_nodes(&self) -> bool {
         [&self.host, &self.dc_filter, &self.rack, &self.except].into_iter().all(Vec::is_empty)
+    }
+
+    /// Returns `true` if a job of this request that is done passes as a step. `has_doubt` stands
+    /// for findings and skipped nodes. A request for some nodes asks for a partial result.
+    pub fn passes(&self, is_partial: bool, has_doubt: bool) -> bool {
+        !has_doubt && !(is_partial && self.selects_all_nodes())
     }
 
     /// Returns the command line of this request, without the cluster, in released spellings.

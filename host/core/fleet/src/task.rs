@@ -3,11 +3,13 @@ mod approval_state;
 mod parking;
 mod recovery;
 mod state;
+mod step;
 
 pub use approval_state::{Approval, ApprovalState};
 pub use parking::Parking;
 pub use recovery::Recovery;
 pub use state::{TASK_STATES, TaskState};
+pub use step::{Step, StepEnd};
 
 use crate::request::{ContinueOptions, TaskRequest, is_default};
 use quorate_contract::CommandRole;
@@ -67,7 +69,8 @@ pub enum Phase {
     Waiting,
     /// The server prepares or runs its job.
     Running,
-    /// It has ended halfway. No disruptive task begins until an operator decides.
+    /// It waits for an operator's decision. It has ended halfway, so that no disruptive task
+    /// begins, or it is a step that has not passed.
     Blocked,
     /// It has ended, and left the queue.
     Ended,
@@ -151,6 +154,12 @@ pub struct Deferral {
 pub enum TaskChange {
     /// A second operator approved it.
     Approved,
+    /// Its approval expires at this time, unless its job exists by then.
+    ApprovalLasts(u64),
+    /// Its approval has expired, so it needs another.
+    ApprovalExpired,
+    /// Its runbook no longer waits for it. If it has not begun, it never will.
+    StepClosed(StepEnd),
     /// It goes before all other tasks, and gets this position.
     MovedToFront(i64),
     /// The server begins or continues its job.
@@ -254,6 +263,12 @@ pub struct Task {
     /// The task on another cluster that must be done before this one begins.
     #[serde(default, skip_serializing_if = "is_default")]
     pub canary: Option<String>,
+    /// Its place in a runbook.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub step: Option<Box<Step>>,
+    /// The reason that its requester gave.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub reason: Option<String>,
     /// Its approvals.
     #[serde(flatten)]
     pub approvals: ApprovalState,
@@ -326,7 +341,7 @@ pub struct Task {
 }
 
 /// Writes a number in base 36. A time in milliseconds has eight digits, like a local job's id.
-fn id_of(mut number: u64) -> String {
+pub(crate) fn id_of(mut number: u64) -> String {
     let mut digits = Vec::new();
     while number > 0 || digits.len() < 8 {
         digits.extend(char::from_digit((number % 36) as u32, 36));
@@ -371,6 +386,8 @@ impl Task {
             position: number as i64,
             schedule: None,
             canary: None,
+            step: None,
+            reason: None,
             approvals: ApprovalState::default(),
             scheduled_by: None,
             deletes_cluster: false,
@@ -417,6 +434,11 @@ impl Task {
         !self.by.contains(':')
     }
 
+    /// Returns its place in a runbook that still waits for it.
+    pub fn open_step(&self) -> Option<&Step> {
+        self.step.as_deref().filter(|step| step.end.is_none())
+    }
+
     /// Returns `true` if an operator has moved it to the front.
     pub fn is_front(&self) -> bool {
         self.position < 0
@@ -441,81 +463,6 @@ impl Task {
         match self.was_done_at {
             Some(_) => TaskChange::StillDone(error),
             None => TaskChange::ended(result, error),
-        }
-    }
-
-    /// Applies a change that was recorded at a time.
-    pub fn apply(&mut self, change: &TaskChange, at: u64) {
-        match change {
-            TaskChange::Approved => self.approvals.approve(),
-            TaskChange::MovedToFront(position) => {
-                (self.position, self.deferral, self.canary) = (*position, None, None);
-            }
-            TaskChange::Started => {
-                (self.phase, self.deferral) = (Phase::Running, None);
-                self.started_at.get_or_insert(at);
-                self.tries += 1;
-            }
-            TaskChange::JobWindows(windows) => {
-                (self.has_job, self.windows) = (true, Some(windows.clone()));
-            }
-            TaskChange::Parkable(is_parkable) => self.parking.set_possible(*is_parkable),
-            TaskChange::Held(reason) => self.held.clone_from(reason),
-            TaskChange::Parking(reason) => self.parking.begin(reason),
-            TaskChange::Instructed { halt, .. } => {
-                self.halt = self.halt.max(*halt);
-                if halt.is_some() {
-                    self.recovery.halt();
-                    // An interrupted job must run once more to follow the instruction.
-                    self.deferral = None;
-                }
-            }
-            TaskChange::Interrupted => {
-                self.phase = Phase::Waiting;
-                self.recovery.interrupt();
-            }
-            TaskChange::Deferred { deferral, is_interrupted } => {
-                // A task that was just parked gets only a delay: no try of it has failed.
-                let has_failed = self.phase == Phase::Running && !deferral.is_locked_out;
-                self.failed_tries += u32::from(has_failed);
-                (self.phase, self.deferral) = (Phase::Waiting, Some(deferral.clone()));
-                self.recovery.defer(*is_interrupted);
-                if !is_interrupted {
-                    self.parking.abandon();
-                }
-            }
-            TaskChange::RunEnded { runs, holds_queue, limited_runs } => {
-                (self.has_job, self.runs, self.holds_queue) = (true, *runs, *holds_queue);
-                self.recovery.finish();
-                self.parking.set_possible(true);
-                (self.fails_fast, self.failed_tries) = (false, 0);
-                (self.limited_runs, self.held, self.was_done_at) = (*limited_runs, None, None);
-            }
-            TaskChange::StillDone(error) => {
-                let ended_at = self.was_done_at.take().unwrap_or(at);
-                self.apply(&TaskChange::ended(TaskResult::Done, error.clone()), ended_at);
-            }
-            TaskChange::Parked(stop_after) => {
-                self.phase = Phase::Waiting;
-                self.parking.complete();
-                // Retries and a stolen lease were meant for one run.
-                self.options = ContinueOptions {
-                    stop_after: *stop_after,
-                    allow_long_down: self.options.allow_long_down,
-                    accept_missing_leases: self.options.accept_missing_leases,
-                    ..ContinueOptions::default()
-                };
-            }
-            TaskChange::Ended { result, error, .. } => {
-                // An operator who cancels a running task cannot know what it will leave behind.
-                let is_settled = *result == TaskResult::Done
-                    || *result == TaskResult::Cancelled && self.phase != Phase::Running;
-                let blocks = self.holds_queue && self.needs.is_disruptive && !is_settled;
-                self.phase = if blocks { Phase::Blocked } else { Phase::Ended };
-                (self.result, self.ended_at, self.error) = (Some(*result), Some(at), error.clone());
-                (self.halt, self.deferral, self.recovery) = (None, None, Recovery::default());
-                self.parking.end();
-            }
         }
     }
 }

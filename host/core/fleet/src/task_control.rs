@@ -33,11 +33,13 @@ fn wrong_state(task: &Task, verb: &str, hint: &str) -> Refusal {
 }
 
 impl Fleet {
-    fn check_room(&self, cluster: &str) -> Result<(), Refusal> {
-        if self.tasks.values().filter(|task| task.cluster == cluster).count() < MAX_QUEUE_LENGTH {
+    /// Checks that a cluster's queue has room for so many new tasks.
+    pub(crate) fn check_room(&self, cluster: &str, new: usize) -> Result<(), Refusal> {
+        let queued = self.tasks.values().filter(|task| task.cluster == cluster).count();
+        if queued + new <= MAX_QUEUE_LENGTH {
             return Ok(());
         }
-        let message = format!("the queue of {cluster} is full: it has {MAX_QUEUE_LENGTH} tasks");
+        let message = format!("the queue of {cluster} is full: it takes {MAX_QUEUE_LENGTH} tasks");
         Err(Refusal::conflict("queue-full", message, "wait, or cancel tasks; see `quorate queue`"))
     }
 
@@ -65,14 +67,12 @@ impl Fleet {
         let (mut tasks, mut numbers) = (Vec::<Task>::new(), self.task_numbers());
         for (name, needs) in clusters {
             let cluster = self.cluster_for(caller, &name)?;
-            self.check_room(&name)?;
+            self.check_room(&name, 1)?;
             let waits = needs.affects_clients || needs.is_irreversible;
             let canary = tasks.first().filter(|_| waits).map(|it| it.id.clone());
-            let mut task =
-                Task::new(numbers.next(now), &name, (request.clone(), needs), &caller.name, now);
-            task.approvals.add_risks(risks.iter().cloned());
-            task.approvals.set_by_admin(caller.role == Role::Admin);
-            task.approvals.ask_for(caller.approval_for(task.weakenings(cluster)), false);
+            let task =
+                Task::new(numbers.next(now), &name, (request.clone(), needs), &caller.name, now)
+                    .with_approval(caller, cluster, &risks);
             let plan_digest = plan_digest.clone();
             tasks.push(Task { canary, fails_fast, plan_digest, ..task });
         }
@@ -116,6 +116,7 @@ impl Fleet {
     }
 
     /// Moves a waiting task to the front of its queue, and ends its wait for a retry or a canary.
+    /// A step still waits for its turn in its runbook.
     ///
     /// # Errors
     /// It is not waiting, or it would park or pass a task that the caller may not control.
@@ -143,6 +144,7 @@ impl Fleet {
     }
 
     /// Stops or cancels a task. One that has a run in progress ends when its nodes have finished.
+    /// To cancel a step also cancels its runbook.
     ///
     /// # Errors
     /// It has already ended in that way.
@@ -159,6 +161,7 @@ impl Fleet {
         match (task.phase, halt) {
             (Phase::Running, _) => {}
             (Phase::Waiting, _) if task.recovery.is_needed() => {}
+            (Phase::Blocked, Halt::Cancel) if task.result == Some(TaskResult::Done) => {}
             (Phase::Waiting, _) | (Phase::Blocked, Halt::Cancel) => changes.push(end),
             (Phase::Ended, Halt::Cancel) if !is_settled => {
                 // It has left the fleet, and enters it only for this change.
@@ -170,7 +173,11 @@ impl Fleet {
             }
             (Phase::Ended, _) => return Err(wrong_state(task, "end", "see `quorate jobs`")),
         }
-        Ok(self.with_canary_effects(task, changes))
+        let mut records = self.with_canary_effects(task, changes);
+        if halt == Halt::Cancel {
+            records.extend(self.cancel_runbook_of(task));
+        }
+        Ok(records)
     }
 
     /// Returns a blocked or ended task as it enters its queue again. It keeps its old place.
@@ -186,6 +193,11 @@ impl Fleet {
         self.check_control(caller, task)?;
         self.check_fits_cluster(task)?;
         let id = &task.id;
+        self.check_runbook_history(task)?;
+        if task.step.as_ref().is_some_and(|step| step.end.is_some()) && !task.has_job {
+            let hint = "it would run out of its runbook's order; run its command by itself";
+            return Err(wrong_state(task, "continue", hint));
+        }
         let is_cancelled = task.result == Some(TaskResult::Cancelled);
         match (task.phase, task.result) {
             (Phase::Waiting | Phase::Running, _) if task.halt.is_some() => {
@@ -204,7 +216,7 @@ impl Fleet {
                 let hint = format!("to continue it anyway: quorate continue {id} --reopen");
                 return Err(wrong_state(task, "continue", &hint));
             }
-            (Phase::Ended, _) => self.check_room(&task.cluster)?,
+            (Phase::Ended, _) => self.check_room(&task.cluster, 1)?,
             (Phase::Blocked, _) => {}
         }
         if !options.reopen {

@@ -22,6 +22,7 @@ mod healing;
 mod instructions;
 mod people;
 mod restore_review;
+mod runbooks;
 mod schedules;
 mod servers;
 mod stored_backups;
@@ -45,11 +46,16 @@ pub use healing::{Choice, Decision, DemotedRule, Finding, Healing, Hold, Machine
 pub use instructions::{Delivery, Instruction, JobSettings};
 pub use people::{LOGIN_PREFIX, Login, NewLogin, Person};
 pub use restore_review::RestoreReview;
+pub use runbooks::{
+    NewRunbook, Runbook, RunbookApproval, RunbookCluster, RunbookContinuation, RunbookStep,
+    Runbooks,
+};
 pub use schedules::{SavedDefinition, Schedule, Slot};
 pub use servers::{Pool, Server, Servers};
 pub use stored_backups::{StoredBackup, StoredBackups};
 pub use tasks::{
-    Approval, NewTask, OutputSizes, Outputs, Queue, Reason, ReportedState, Task, TaskError, Tasks,
+    Approval, NewTask, OutputSizes, Outputs, Preview, Queue, Reason, ReportedState, Task,
+    TaskError, TaskStep, Tasks,
 };
 pub use templates::{NewCluster, Template};
 pub use token_work::TokenWork;

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-const REASON_KINDS: [&str; 17] = [
+const REASON_KINDS: [&str; 18] = [
     "approval",
     "canary",
+    "runbook",
     "suspended",
     "window",
     "cluster-lock",
@@ -43,6 +44,9 @@ pub struct NewTask {
     #[serde(default, skip_serializing_if = "crate::is_default")]
     #[schemars(pattern(DIGEST_PATTERN))]
     pub plan_digest: Option<String>,
+    /// For approvers and the audit log.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub reason: Option<String>,
 }
 
 /// A request with a place in a cluster's queue. Its job has the same id.
@@ -68,6 +72,15 @@ pub struct Task {
     /// The approval that it waits for. Give `revision` to `approve`.
     #[schemars(skip_serializing_if = "crate::is_default")]
     pub approval: Option<Approval>,
+    /// The time at which its approval expires, if it has not begun by then.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub approved_until: Option<Timestamp>,
+    /// The reason that its requester gave.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub request_reason: Option<String>,
+    /// Its place in a runbook.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub step: Option<TaskStep>,
     pub disruptive: bool,
     pub front: bool,
     pub by: String,
@@ -138,6 +151,45 @@ pub struct Approval {
     pub revision: u64,
     pub requested_by: String,
     pub flags: Vec<String>,
+}
+
+/// The place of a task in a runbook.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default, inline)]
+pub struct TaskStep {
+    pub runbook: String,
+    pub name: String,
+    /// From 1.
+    pub index: u32,
+    pub count: u32,
+    /// Later steps wait for it, and to cancel it also cancels the runbook.
+    pub is_open: bool,
+}
+
+/// What a task that waits for an approval would do, if it began now.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Preview {
+    /// The cluster's present health.
+    pub health: String,
+    /// The nodes that it would work on, and how many at a time.
+    pub targets: Option<String>,
+    pub warnings: Vec<String>,
+    /// Why there is no plan.
+    pub problem: Option<String>,
+}
+
+impl Preview {
+    /// Returns its facts, each with a short label.
+    pub fn lines(&self) -> Vec<(&'static str, &str)> {
+        let mut lines = vec![("health", self.health.as_str())];
+        lines.extend(self.targets.as_deref().map(|text| ("targets", text)));
+        lines.extend(self.problem.as_deref().map(|text| ("no plan", text)));
+        lines.extend(self.warnings.iter().map(|text| ("warning", text.as_str())));
+        lines
+    }
 }
 
 /// Why a task waits or is stopping.

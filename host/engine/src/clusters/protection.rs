@@ -20,6 +20,15 @@ pub(crate) fn consent_needed_error(name: &str, danger: &str) -> EngineError {
     error.at(name)
 }
 
+/// Returns the refusal of a runbook for these protected clusters. Its `at` lists them with commas.
+pub fn runbook_consent_error(clusters: &[String]) -> EngineError {
+    let (count, names) =
+        (quorate_views::counted(clusters.len(), "protected cluster"), clusters.join(","));
+    let what = format!("this runbook can stop nodes of {count}, or do what cannot be undone there");
+    let error = EngineError::usage(what).with_code(EngineErrorCode::ConsentNeeded).at(&names);
+    error.hint(format!("check it with --dry-run; to consent, add --confirm {names}"))
+}
+
 /// Returns the name of the protected cluster with this ring. `hosts` are known names of its nodes.
 ///
 /// # Errors

@@ -116,6 +116,11 @@ impl Session {
         let Some((records, ..)) = read_if_expired(self, &job, now, what.max_age_ms).await? else {
             return Ok(None);
         };
+        // Without its journal, the step would run again.
+        if let Some(runbook) = self.home.unfinished_runbook_of(&job) {
+            self.caller.report(&format!("job {job} is kept: runbook {runbook} has not ended"));
+            return Ok(None);
+        }
         if !what.local && super::unused_machines::keep_job(self, records).await? {
             return Ok(None);
         }

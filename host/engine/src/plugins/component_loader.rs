@@ -23,7 +23,11 @@ use quorate_schedule::Strategy;
 use quorate_store::{Home, PinnedComponents};
 use quorate_wasm::{CompilerProcess, ComponentBytes, Permissions, WasmEngine, WasmEngineOptions};
 use script_components::ScriptComponents;
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    sync::Arc,
+};
 
 /// The loader of components. Each is compiled once and cached. Clones share the cache.
 #[derive(Clone, Debug)]
@@ -132,6 +136,37 @@ impl ComponentLoader {
                 Ok(logged_load::command(&engine, name, bytes, Permissions::Bundled).await?)
             }
         }
+    }
+
+    /// Returns the digests of the installed plugins and scripts that a spec uses, by name. Bundled
+    /// ones are left out, and so is the runner of a script: an update of quorate changes those.
+    ///
+    /// # Errors
+    /// One of them cannot be loaded.
+    pub async fn installed_digests(
+        &self,
+        spec: &quorate_spec::Spec,
+    ) -> Result<BTreeMap<String, String>, EngineError> {
+        let (name, mut digests) = (&spec.command, BTreeMap::new());
+        let command = self.load_command(name, &spec.limits.plugin).await?;
+        let is_installed = |name: &str, kind| {
+            Ok::<_, EngineError>(
+                !is_reserved(self.bundle, name, kind)
+                    && AllowedPlugin::find(&self.home, name, kind)?.is_some(),
+            )
+        };
+        if is_installed(name, ComponentKind::Command)? {
+            digests.insert(format!("plugin {name}"), command.digest().to_owned());
+        } else if let Some(script) = self.scripts.find(name) {
+            digests.insert(format!("script {name}"), quorate_store::sha256_hex(script.text()));
+        }
+        if let Some(name) = spec.order.strategy.as_ref().or(command.manifest().strategy.as_ref())
+            && is_installed(name, ComponentKind::Strategy)?
+        {
+            let strategy = self.load_strategy(name, &spec.limits.plugin).await?;
+            digests.insert(format!("strategy {name}"), strategy.digest().to_owned());
+        }
+        Ok(digests)
     }
 
     /// Returns `true` if a bundled command, a script or a plugin has this name, usable or not.

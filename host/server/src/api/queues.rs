@@ -1,5 +1,9 @@
 //! Routes for queues and suspensions.
-use super::{call::Call, clusters::check_command_names, tasks::add_jobs};
+use super::{
+    call::Call,
+    clusters::check_command_names,
+    tasks::{add_jobs, check_reason},
+};
 use crate::{
     http::reply::Reply,
     json::{suspension_json, task_json},
@@ -37,13 +41,7 @@ pub(super) async fn suspend(call: Call) -> Result<Reply, Problem> {
     check_all_commands(&call.token)?;
     let cluster = call.cluster()?.name;
     let rest::NewSuspension { reason, duration, allow, let_finish } = call.json()?;
-    let is_line =
-        !reason.contains(char::is_control) && reason.chars().count() <= rest::MAX_REASON_CHARS;
-    if reason.trim().is_empty() || !is_line {
-        return Err(
-            Refusal::invalid("reason", "expected one line of at most 500 characters").into()
-        );
-    }
+    check_reason(&reason)?;
     let ms = parse_period(&duration).map_err(|why| Refusal::invalid("duration", why))?;
     if !(1_000..=MAX_SUSPENSION_MS).contains(&ms) {
         return Err(Refusal::invalid("duration", "expected 1s to 365d").into());

@@ -11,7 +11,7 @@ use super::{
         Output::{self, Accepted, Created, Json, Media, Nothing, Page, Versioned},
         Route,
     },
-    schedules,
+    runbooks, schedules,
     schemas::schema,
     servers, stored_backups, task_control, task_stream, tasks, templates, token_admin, token_work,
 };
@@ -27,6 +27,7 @@ use quorate_rest::{
     Schedule, Servers, StateCheck, StoredBackups, Suspension, Task, Tasks, Template, Token,
     TokenWork,
 };
+use quorate_rest::{NewRunbook, Preview, Runbook, RunbookApproval, RunbookContinuation, Runbooks};
 use quorate_spec::ClusterSpec;
 use quorate_views::{CallReport, PluginList};
 
@@ -196,6 +197,7 @@ pub(super) const ROUTES: &[Route] = &[
             ("state", Kind::Words(&TASK_STATES), "Only those in these states"),
             ("command", Kind::Text, "Only those of this command"),
             ("schedule", Kind::Text, "Only those of this schedule"),
+            ("runbook", Kind::Text, "Only the steps of this runbook"),
             ("by", Kind::Text, "Only those of this token"),
             ("since", Kind::Text, "Only those created since this time in UTC"),
         ]),
@@ -214,6 +216,8 @@ pub(super) const ROUTES: &[Route] = &[
     api!(POST "/tasks/{task}/approve", Operator, task_control::approve, Json(schema::<Task>),
         "Approve another operator's task")
         .query(&[("revision", Kind::Number(1, MAX_INTEGER), "The one you read; 1 by default")]),
+    api!(GET "/tasks/{task}/preview", Operator, tasks::preview, Json(schema::<Preview>),
+        "Get the plan's warnings and the cluster's health, for a task that waits for an approval"),
     api!(POST "/tasks/{task}/front", Operator, task_control::front, Json(schema::<Task>),
         "Move a task to the front of its queue"),
     api!(DELETE "/tasks/{task}/alarm", Operator, findings::dismiss, Nothing,
@@ -253,6 +257,25 @@ pub(super) const ROUTES: &[Route] = &[
         .query(&[LIMIT, CURSOR]),
     api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted(schema::<Tasks>),
         "Queue a schedule's command now"),
+
+    api!(GET "/runbooks", Viewer, runbooks::list, Json(schema::<Runbooks>),
+        "List the unfinished runbooks, and the latest ten"),
+    api!(POST "/runbooks", Operator, runbooks::create, Accepted(schema::<Runbook>),
+        "Check each step of a runbook on each cluster, and queue all or none")
+        .input(Input::Json(schema::<NewRunbook>)),
+    api!(POST "/runbook-checks", Operator, runbooks::check_only, Nothing,
+        "Check a runbook, and queue nothing")
+        .input(Input::Json(schema::<NewRunbook>)),
+    api!(GET "/runbooks/{runbook}", Viewer, runbooks::get, Json(schema::<Runbook>),
+        "Get a runbook"),
+    api!(POST "/runbooks/{runbook}/continue", Operator, runbooks::continue_runbook, Nothing,
+        "Queue a runbook's stopped steps again, or skip steps and clusters")
+        .input(Input::OptionalJson(schema::<RunbookContinuation>)),
+    api!(POST "/runbooks/{runbook}/approve", Operator, runbooks::approve, Nothing,
+        "Approve steps of another operator's runbook")
+        .input(Input::Json(schema::<RunbookApproval>)),
+    api!(POST "/runbooks/{runbook}/cancel", Operator, runbooks::cancel, Nothing,
+        "Drop the steps of a runbook that have not begun"),
 
     api!(GET "/findings", Viewer, findings::list, Page(schema::<Finding>),
         "List findings, newest first")

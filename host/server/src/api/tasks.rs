@@ -4,7 +4,7 @@ use crate::{
     http::reply::Reply,
     json::{task_json, task_with_reason},
     problem::Problem,
-    requests::specs,
+    requests::{previews, specs},
     state::State,
     store::TaskFilter,
 };
@@ -16,6 +16,9 @@ use quorate_fleet::{
 use quorate_ports::JobId;
 use quorate_rest as rest;
 use quorate_views::parse_date_time;
+
+/// The time for which a request waits for the plan of a task.
+const PREVIEW_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// Adds the `Location` of the task, if the body lists exactly one.
 pub(super) fn with_location(reply: Reply, body: &rest::Tasks) -> Reply {
@@ -57,10 +60,21 @@ fn select_clusters(call: &Call, new: &rest::NewTask) -> Result<Vec<Cluster>, Ref
     }
 }
 
+/// Checks a reason that an operator gives for others to read.
+pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
+    let is_line =
+        !reason.contains(char::is_control) && reason.chars().count() <= rest::MAX_REASON_CHARS;
+    match is_line && !reason.trim().is_empty() {
+        true => Ok(()),
+        false => Err(Refusal::invalid("reason", "expected one line of at most 500 characters")),
+    }
+}
+
 pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     let new: rest::NewTask = call.json()?;
     let checked = new.plan_digest.as_deref().map(check_digest).transpose();
     checked.map_err(|why| Refusal::invalid("plan_digest", why))?;
+    new.reason.as_deref().map_or(Ok(()), check_reason)?;
     let mut clusters = Vec::new();
     for cluster in select_clusters(&call, &new)? {
         let needs = specs::check(&call.state, &call.token, &cluster, &new.request).await;
@@ -70,7 +84,7 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
         }
         clusters.push((cluster.name, needs?));
     }
-    let rest::NewTask { request, fail_fast: fails_fast, plan_digest, labels, .. } = new;
+    let rest::NewTask { request, fail_fast: fails_fast, plan_digest, labels, reason, .. } = new;
     let command = specs::manifest(&call.state, &request).await?;
     if labels.is_some() {
         check_keeps_cluster(&command)?;
@@ -81,7 +95,7 @@ pub(super) async fn create(call: Call) -> Result<Reply, Problem> {
     call.commit(move |fleet, token, now| {
         let mut tasks = fleet.submit(token, submission, now)?;
         for task in &mut tasks {
-            task.spellings = Some(spellings.clone());
+            (task.spellings, task.reason) = (Some(spellings.clone()), reason.clone());
             if command.cluster_change == Some(ClusterChange::Delete) {
                 fleet.request_deletion(token, task, &command)?;
             }
@@ -129,6 +143,17 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
     Ok(Reply::json(&full_json(&call.state, &call.task().await?).await?))
 }
 
+pub(super) async fn preview(call: Call) -> Result<Reply, Problem> {
+    let task = call.task().await?;
+    let cluster = { call.state.fleet().cluster_for(&call.token, &task.cluster).cloned() }?;
+    call.state.check_leads(&cluster.pool())?;
+    if task.pending_approval().is_none() {
+        let message = format!("task {} is not waiting for an approval", task.id);
+        return Err(Refusal::conflict("wrong-state", message, "see `quorate queue`").into());
+    }
+    Ok(Reply::json(&previews::read(&call.state, &cluster, &task, PREVIEW_TIMEOUT).await))
+}
+
 pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
     let query = &call.query;
     let since = query.text("since").map(|text| {
@@ -148,6 +173,7 @@ pub(super) async fn list(call: Call) -> Result<Reply, Problem> {
         states: query.texts("state"),
         command: query.text("command"),
         schedule: query.text("schedule"),
+        runbook: query.text("runbook"),
         by: query.text("by"),
         id_prefix: None,
         since: since.transpose()?,

@@ -12,7 +12,7 @@ use hyper::header;
 use quorate_fleet::{ContinueOptions, Refusal, ScheduleSpec};
 use quorate_rest::{
     Choice, Decision, Delivery, Finding, Instruction, JobSettings, NewSuspension, NewTask, Object,
-    Reset, Tasks,
+    Reset, RunbookContinuation, Tasks,
 };
 use quorate_spec::Consequence;
 
@@ -49,6 +49,7 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
             Ok(Outcome::Page(super::login_confirmation::confirm(it).await))
         }
         ActionRoute::Job(task, verb) => control_task(it, &task, &verb).await,
+        ActionRoute::Runbook(id, verb) => control_runbook(it, &id, &verb).await,
         ActionRoute::Finding(id, verb) => decide_finding(it, &id, &verb).await,
         ActionRoute::ResetBreaker => reset_healing(it, None).await,
         ActionRoute::Cluster(name, verb) if verb == "reset-rules" => {
@@ -128,6 +129,17 @@ async fn control_task(it: &Submission<'_>, id: &str, verb: &str) -> Result<Outco
         "dequeued" => "The job has left the queue.",
         _ => text,
     }))
+}
+
+async fn control_runbook(sent: &Submission<'_>, id: &str, verb: &str) -> Result<Outcome, Problem> {
+    let request = api_request("POST", &["runbooks", id, verb], "");
+    let skip = Vec::from_iter(sent.context.query.all("skip").map(String::from));
+    match verb {
+        "continue" => sent.call(request, &RunbookContinuation { skip }).await?,
+        "cancel" => sent.call(request, &Object {}).await?,
+        _ => return Err(unknown_verb()),
+    };
+    Ok(done(if verb == "cancel" { "The runbook is cancelled." } else { "The runbook goes on." }))
 }
 
 /// Changes nothing, so a viewer may do it too.
@@ -246,6 +258,7 @@ async fn start(it: &Submission<'_>) -> Result<Outcome, Problem> {
         request,
         fail_fast: true,
         plan_digest: Some(digest),
+        reason: it.form.trimmed("reason").map(String::from),
     };
     // A second click, or a form that is sent again, leads to the first job.
     let call = api_request("POST", &["tasks"], "").header("idempotency-key", key);
@@ -265,6 +278,7 @@ async fn start_reading(it: &Submission<'_>) -> Result<Outcome, Problem> {
         request: command_form::read_request(&command, query)?,
         fail_fast: true,
         plan_digest: None,
+        reason: None,
     };
     Ok(go_to_task(&it.ask(api_request("POST", &["tasks"], ""), &task).await?))
 }

@@ -278,7 +278,8 @@ impl<'a> ClusterStatus<'a> {
 fn is_stuck(task: &Task) -> bool {
     task.recovery.has_failed()
         || task.phase == Phase::Running && task.held.is_some()
-        || task.phase == Phase::Blocked && task.result != Some(TaskResult::Stopped)
+        || task.phase == Phase::Blocked
+            && !matches!(task.result, Some(TaskResult::Stopped | TaskResult::Done))
 }
 
 /// Adds the ring's view to the nodes, and returns the unavailable ones. Returns `None` if the state

@@ -10,10 +10,11 @@ use maud::{DOCTYPE, Markup, html};
 use quorate_fleet::{Role, Token};
 
 /// Each entry's path and name, and whether only admins see it.
-const MENU: [(&str, &str, bool); 7] = [
+const MENU: [(&str, &str, bool); 8] = [
     ("/", "Fleet", false),
     ("/jobs", "Jobs", false),
     ("/queues", "Queues", false),
+    ("/runbooks", "Runbooks", false),
     ("/findings", "Findings", false),
     ("/schedules", "Schedules", false),
     ("/audit", "Audit log", true),

@@ -25,6 +25,7 @@ mod repair_pace;
 mod repairs;
 mod reports;
 pub(super) mod run;
+mod runbooks;
 pub(super) mod schedule_edit;
 mod schedules;
 mod task_table;
@@ -59,6 +60,8 @@ pub(super) async fn render(route: &PageRoute, context: &PageContext) -> Result<P
         PageRoute::Jobs => jobs::render(context).await,
         PageRoute::Job(id) => job::render(context, id).await,
         PageRoute::Queues => queues::render(context).await,
+        PageRoute::Runbooks => runbooks::render_list(context).await,
+        PageRoute::Runbook(id) => runbooks::render_one(context, id).await,
         PageRoute::Findings => Ok(findings::render(context)),
         PageRoute::Schedules => Ok(schedules::render_list(context)),
         PageRoute::Schedule(name) => schedules::render_one(context, name).await,

@@ -268,7 +268,7 @@ impl Render for Action<'_> {
             return html! { button.(class) id=(id) form="act" formaction=(target) { (label) } };
         };
         let content = html! {
-            p { (sentence(question)) }
+            @for line in question.lines() { p { (sentence(line)) } }
             .buttons {
                 button type="button" popovertarget={ (id) "-dialog" } popovertargetaction="hide"
                     autofocus { "Go back" }

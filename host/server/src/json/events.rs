@@ -2,8 +2,8 @@
 use super::{audience::Audience, healing_events};
 use crate::store::EntryBody;
 use quorate_fleet::{
-    CheckAlarm, CheckAlarmChange, DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome, Task,
-    TaskChange, TaskResult,
+    CheckAlarm, CheckAlarmChange, DEFAULT_POOL, LeaderEnd, Record, RepairAlarm, SlotOutcome,
+    StepEnd, Task, TaskChange, TaskResult,
 };
 use quorate_rest as rest;
 use quorate_views::{Timestamp, counted, date_time, duration, listed_state, timestamp};
@@ -47,7 +47,7 @@ fn check_alarm(alarm: &CheckAlarm, change: CheckAlarmChange) -> Event {
 }
 
 fn queued(task: &Task) -> Event {
-    let (id, line) = (&task.id, task.command_line());
+    let (id, mut line) = (&task.id, task.command_line());
     let mut details = json!(rest::TaskEvent {
         task: id.clone(),
         schedule: task.schedule.clone(),
@@ -55,6 +55,14 @@ fn queued(task: &Task) -> Event {
         only_reads: task.needs.declares_roles.then_some(task.needs.only_reads),
         result: None,
     });
+    if let Some(step) = &task.step {
+        details["runbook"] = json!(step.runbook);
+        line += &format!(" (step {} of runbook {})", step.index, step.runbook);
+    }
+    if let Some(reason) = &task.reason {
+        details["request_reason"] = json!(reason);
+        line += &format!("; reason: {reason}");
+    }
     match (task.approvals.missing(), task.result) {
         (_, Some(_)) => {
             event("task-changed", Audience::Audit, format!("task {id} is changed"), details)
@@ -79,6 +87,23 @@ fn changed(id: &str, change: &TaskChange) -> Event {
     let mut details = json!({ "task": id });
     let (name, audience, text) = match change {
         TaskChange::Approved => ("task-approved", Log, "is approved".into()),
+        TaskChange::ApprovalLasts(until) => {
+            ("task-changed", Audit, format!("is approved until {} UTC", date_time(*until)))
+        }
+        TaskChange::ApprovalExpired => {
+            let text = format!("has not used its approval in time; see `quorate show {id}`");
+            ("approval-expired", Webhook, text)
+        }
+        TaskChange::StepClosed(end) => {
+            details["end"] = json!(end);
+            let text = match end {
+                StepEnd::Passed => "has passed",
+                StepEnd::Skipped => "is skipped in its runbook",
+                StepEnd::ClusterSkipped => "is skipped in its runbook, with its cluster",
+                StepEnd::Cancelled => "has left its runbook, which is cancelled",
+            };
+            ("step-closed", Stream, text.into())
+        }
         TaskChange::MovedToFront(_) => ("task-moved", Log, "is moved to the front".into()),
         TaskChange::Started => ("task-started", Log, "begins".into()),
         TaskChange::Parking(why) => ("task-parking", Stream, format!("is being parked ({why})")),

@@ -1,6 +1,6 @@
 //! A task as JSON, with the reason why it waits.
 use crate::state::State;
-use quorate_fleet::{Phase, Task, TaskError, TaskResult, Verdict, WaitReason};
+use quorate_fleet::{Phase, StepWait, Task, TaskError, TaskResult, Verdict, WaitReason};
 use quorate_rest as rest;
 use quorate_views::{Timestamp, date_time};
 use serde_json::json;
@@ -27,6 +27,12 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> rest::Reason {
         ),
         WaitReason::Canary(id) => {
             format!("waiting until task {} is done on the first cluster", other.insert(id))
+        }
+        WaitReason::Runbook(wait) => {
+            if let StepWait::EarlierStep(id) | StepWait::Held(id) = wait {
+                other = Some(id);
+            }
+            wait.text()
         }
         WaitReason::Suspended(it) => {
             let end = date_time(*until.insert(it.until));
@@ -67,7 +73,7 @@ fn reason_json(task: &Task, reason: &WaitReason<'_>, now: u64) -> rest::Reason {
     }
 }
 
-fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Reason> {
+pub(super) fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Reason> {
     let own = |kind: &str, text: &str| {
         Some(rest::Reason { kind: kind.into(), text: text.into(), task: None, until: None })
     };
@@ -103,6 +109,14 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Re
              plans a pause",
         ),
         Verdict::Run | Verdict::Park(_) => None,
+        Verdict::Blocked if let Some(step) = task.open_step() => {
+            let also = if task.holds_queue { " and its cluster's queue" } else { "" };
+            let text = format!(
+                "it has not passed, and holds its runbook{also}; see `quorate runbook show {}`",
+                step.runbook
+            );
+            own("decision", &text)
+        }
         Verdict::Blocked => {
             let flag = if task.result == Some(TaskResult::Cancelled) { " --reopen" } else { "" };
             let cause = if task.result == Some(TaskResult::Failed) {
@@ -120,9 +134,18 @@ fn verdict_json(task: &Task, verdict: &Verdict<'_>, now: u64) -> Option<rest::Re
     }
 }
 
+pub(super) fn approval_json(task: &Task) -> Option<rest::Approval> {
+    task.pending_approval().map(|approval| rest::Approval {
+        revision: task.approvals.revision(),
+        requested_by: approval.requested_by.clone(),
+        flags: approval.flags.clone(),
+    })
+}
+
 /// Returns a task without its job. `verdict` is `None` for one that has ended.
 pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) -> rest::Task {
     let error = task.error.as_ref().or(task.deferral.as_ref().map(|it| &it.error));
+    let approved_until = task.approvals.lasts_until().filter(|_| task.has_unused_approval());
     rest::Task {
         id: task.id.clone(),
         cluster: task.cluster.clone(),
@@ -134,10 +157,15 @@ pub(crate) fn task_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) ->
         result: task.result.map(rest::word),
         reason: verdict.and_then(|verdict| verdict_json(task, verdict, now)),
         error: error.map(error_json),
-        approval: task.pending_approval().map(|approval| rest::Approval {
-            revision: task.approvals.revision(),
-            requested_by: approval.requested_by.clone(),
-            flags: approval.flags.clone(),
+        approval: approval_json(task),
+        approved_until: approved_until.map(Timestamp::new),
+        request_reason: task.reason.clone(),
+        step: task.step.as_ref().map(|step| rest::TaskStep {
+            runbook: step.runbook.clone(),
+            name: step.name.clone(),
+            index: step.index,
+            count: step.count,
+            is_open: step.end.is_none(),
         }),
         disruptive: task.needs.is_disruptive,
         front: task.is_front(),

@@ -299,6 +299,11 @@ impl Attempt {
         let (session, cluster) = self.open_session(stop).await?;
         let mut spec = specs::build(state, None, &cluster, &task.request).await?;
         spec.job = Some(job.0.clone());
+        if let Some(step) = &task.step {
+            let present = session.components.installed_digests(&spec).await?;
+            quorate_fleet::check_same_plugins(&step.plugins, &present)
+                .map_err(|why| EngineError::unreadable(why.message).hint(why.hint))?;
+        }
         // The consent was to save the schedule, to let the rule act, or to accept the finding.
         if task.schedule.is_some() || state.fleet().healing.finding_of_task(&task.id).is_some() {
             spec.confirm.push(cluster.name.clone());

@@ -64,7 +64,8 @@ fn is_halfway(view: &JobView) -> bool {
         planned.pause.is_some() || planned.no_way_back.is_some() || planned.soak_ms > 0
     };
     let mut begun = stages.iter().zip(view.job.stages());
-    stages.iter().any(is_checkpoint)
+    // An operator may have shortened a soak to nothing.
+    stages.iter().chain(&view.definition.policy.stages).any(is_checkpoint)
         && begun.any(|(stage, run)| stage.impact == Impact::Down && !run.nodes.is_empty())
 }
 

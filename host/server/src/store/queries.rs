@@ -13,6 +13,7 @@ pub(crate) struct TaskFilter {
     pub(crate) states: Vec<String>,
     pub(crate) command: Option<String>,
     pub(crate) schedule: Option<String>,
+    pub(crate) runbook: Option<String>,
     pub(crate) by: Option<String>,
     pub(crate) id_prefix: Option<String>,
     /// The earliest time of creation.
@@ -34,9 +35,10 @@ impl TaskFilter {
         }
         // With a prefix, the index of ids is the short way. Ids sort like numbers.
         let order = if self.id_prefix.is_some() { "id" } else { "number" };
-        let comparisons: [(&str, Value); 7] = [
+        let comparisons: [(&str, Value); 8] = [
             ("command = ", self.command.into()),
             ("schedule = ", self.schedule.into()),
+            ("runbook = ", self.runbook.into()),
             ("by = ", self.by.into()),
             ("id < ", self.id_prefix.as_ref().map(|prefix| format!("{prefix}~")).into()),
             ("id >= ", self.id_prefix.into()),
@@ -88,6 +90,28 @@ impl Reader {
         limit: usize,
     ) -> Result<Vec<Task>, Problem> {
         parse_tasks(self.query(filter.into_query(limit)).await?)
+    }
+
+    /// Returns the ids of the newest runbooks that have a step on one of these clusters.
+    pub(crate) async fn runbooks(
+        &self,
+        clusters: Option<Vec<String>>,
+        limit: usize,
+    ) -> Result<Vec<String>, Problem> {
+        let mut query = sql!("SELECT runbook FROM task WHERE runbook IS NOT NULL");
+        match clusters {
+            None => &mut query,
+            Some(names) if names.is_empty() => return Ok(Vec::new()),
+            Some(names) => query.push(" AND cluster IN (").bind(names).push(")"),
+        };
+        query.push(&format!(" GROUP BY runbook ORDER BY max(number) DESC LIMIT {limit}"));
+        Ok(self.query(query).await?.column()?)
+    }
+
+    /// Returns all steps of a runbook, in its order. Thousands take too long for an async thread.
+    pub(crate) async fn steps(&self, runbook: String) -> Result<Vec<Task>, Problem> {
+        let query = sql!("SELECT body FROM task WHERE runbook = $1 ORDER BY number", runbook);
+        self.with_connection(move |database| parse_tasks(database.query(query)?)).await
     }
 
     /// Returns the entries after a number, oldest first.

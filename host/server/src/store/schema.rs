@@ -20,9 +20,9 @@ pub(crate) const TABLES: [(&str, &str, &str); 6] = [
     ("record", "seq", "body, hash, schedule, kind, at, by, cluster, version"),
     ("checkpoint", "seq", "until"),
     ("snapshot", "seq", "body"),
-    ("task", "number", "id, cluster, command, state, by, schedule, created_at, body"),
+    ("task", "number", "id, cluster, command, state, by, schedule, created_at, body, runbook"),
     ("reply", "token, key", "request, at, status, body"),
-    ("webhook", "name", "seq"),
+    ("webhook", "name", "seq, scope"),
 ];
 
 /// The changes from each schema to the next, with the types of PostgreSQL.

@@ -235,7 +235,9 @@ impl Writer {
         let task_row = |task: &Task| {
             let Task { number, id, cluster, request, by, schedule, created_at, .. } = task;
             let texts = [id, cluster, &request.command, task.state().as_str(), by].map(Value::from);
-            let rest = [schedule.as_ref().into(), (*created_at).into(), to_json(task)?.into()];
+            let runbook = task.step.as_ref().map(|step| &step.runbook).into();
+            let rest =
+                [schedule.as_ref().into(), (*created_at).into(), to_json(task)?.into(), runbook];
             Ok([(*number).into()].into_iter().chain(texts).chain(rest).collect())
         };
         let rows = tasks.values().map(task_row).collect::<Result<Vec<_>, Problem>>()?;

@@ -91,6 +91,11 @@ impl Script {
             .map_err(|problem| ScriptError::from_header(&self.path, problem))
     }
 
+    /// Returns its text.
+    pub fn text(&self) -> &[u8] {
+        &self.text
+    }
+
     /// Lists the lines that look like directives and have no effect.
     pub fn warnings(&self) -> Vec<ScriptError> {
         let problems = near_misses(&self.text).into_iter();

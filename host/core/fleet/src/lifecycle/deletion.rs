@@ -43,6 +43,7 @@ impl Fleet {
             return Err(Refusal::invalid(&flag, format!("this would delete the cluster {name}"))
                 .with_hint(format!("if you mean that, add {flag} with the cluster's name")));
         }
+        self.check_is_in_no_runbook(name)?;
         if let Some(creation) = &life.creation {
             let id = &creation.task;
             if self.tasks.contains_key(id) {
@@ -73,6 +74,12 @@ impl Fleet {
             let lost = (task.phase == Phase::Running).then_some(TaskChange::Interrupted);
             let end = TaskChange::ended(TaskResult::Cancelled, Some(error));
             records.extend(self.with_canary_effects(task, lost.into_iter().chain([end]).collect()));
+        }
+        // A runbook that was started after the request must not go on without this cluster.
+        let steps = self.tasks.values().filter(|task| task.cluster == *name);
+        let runbooks = steps.filter_map(|task| Some((&task.open_step()?.runbook, task)));
+        for task in std::collections::BTreeMap::from_iter(runbooks).into_values() {
+            records.extend(self.cancel_runbook_of(task));
         }
         for schedule in self.schedules.values().filter(|own| own.spec.cluster == *name) {
             let (schedule, cluster) = (schedule.name.clone(), name.clone());

@@ -32,6 +32,15 @@ pub struct ApprovalState {
     requesters: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     requester_issuer: Option<String>,
+    /// Its approvals expire if they are not used. Those of released versions do not.
+    #[serde(default, skip_serializing_if = "is_default")]
+    approvals_expire: bool,
+    /// All that was approved, and must be approved again after it expires.
+    #[serde(default, skip_serializing_if = "is_default")]
+    approved: Option<Approval>,
+    /// The time at which that expires; `None` until the task's turn has come.
+    #[serde(default, skip_serializing_if = "is_default")]
+    approved_until: Option<u64>,
 }
 
 impl ApprovalState {
@@ -82,7 +91,7 @@ impl ApprovalState {
             let flags = BTreeSet::from_iter(approval.flags.iter().cloned());
             let has_changed = is_further_work || flags != self.asked_flags;
             self.approval_changes += u32::from(has_changed && !self.asked_flags.is_empty());
-            self.asked_flags = flags;
+            (self.asked_flags, self.approvals_expire) = (flags, true);
         }
         self.missing = approval;
     }
@@ -106,6 +115,30 @@ impl ApprovalState {
     }
 
     pub(crate) fn approve(&mut self) {
-        self.missing = None;
+        let Some(mut given) = self.missing.take().filter(|_| self.approvals_expire) else { return };
+        let earlier = self.approved.take().into_iter().flat_map(|earlier| earlier.flags);
+        given.flags.extend(Vec::from_iter(earlier.filter(|flag| !given.flags.contains(flag))));
+        (self.approved, self.approved_until) = (Some(given), None);
+    }
+
+    /// Returns `true` if the task has all its approvals, and those can expire.
+    pub(crate) fn can_expire(&self) -> bool {
+        self.missing.is_none() && self.approved.is_some()
+    }
+
+    /// Returns the time at which its approval expires, once that is known.
+    pub fn lasts_until(&self) -> Option<u64> {
+        self.approved_until
+    }
+
+    pub(crate) fn set_lasts_until(&mut self, until: Option<u64>) {
+        self.approved_until = until;
+    }
+
+    /// Asks again for all that was approved, as a new revision.
+    pub(crate) fn expire(&mut self) {
+        let approved = self.approved.take();
+        self.approved_until = None;
+        self.ask_for(approved, true);
     }
 }

@@ -27,7 +27,7 @@ pub enum TaskState {
     Parked,
     /// A run of its job is unfinished, and the server will recover it.
     Interrupted,
-    /// It has ended halfway, and holds its queue.
+    /// It has ended, and holds its queue or its runbook.
     Blocked,
     /// All nodes are done.
     Done,

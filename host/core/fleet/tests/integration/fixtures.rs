@@ -1,8 +1,8 @@
 //! Values and helpers that several tests share.
 use quorate_contract::Manifest;
 use quorate_fleet::{
-    Fleet, JobReport, Limits, Needs, Record, Role, ScheduleSpec, StopReason, Submission, Task,
-    TaskRequest, TaskResult, Token, WorkKind,
+    Fleet, JobReport, Limits, Needs, Record, Role, RunbookCluster, RunbookLine, RunbookSubmission,
+    ScheduleSpec, StopReason, Submission, Task, TaskRequest, TaskResult, Token, WorkKind,
 };
 use quorate_spec::ClusterSpec;
 use serde::de::DeserializeOwned;
@@ -132,6 +132,55 @@ pub(crate) fn queued(task: Task) -> Record {
 pub(crate) fn submission(cluster: &str, request: TaskRequest, needs: Needs) -> Submission {
     let clusters = vec![(cluster.into(), needs)];
     Submission { request, clusters, risks: Vec::new(), fails_fast: false, plan_digest: None }
+}
+
+/// Returns a runbook with these commands, for clusters that each come with their group.
+pub(crate) fn runbook(lines: &[(&str, Needs)], clusters: &[(&str, u32)]) -> RunbookSubmission {
+    let line = |(name, _): &(&str, _)| RunbookLine { request: request(name), ..Default::default() };
+    let needs = Vec::from_iter(lines.iter().map(|(_, needs)| *needs));
+    let cluster = |(name, group): &(&str, u32)| RunbookCluster {
+        name: (*name).into(),
+        group: *group,
+        needs: needs.clone(),
+        has_consent: false,
+    };
+    RunbookSubmission {
+        name: "book".into(),
+        parallel: 1,
+        reason: None,
+        lines: lines.iter().map(line).collect(),
+        clusters: clusters.iter().map(cluster).collect(),
+    }
+}
+
+/// Starts a runbook. Returns its id, and those of its tasks.
+pub(crate) fn start_runbook(
+    fleet: &mut Fleet,
+    caller: &Token,
+    runbook: RunbookSubmission,
+) -> (String, Vec<String>) {
+    let tasks = fleet.submit_runbook(caller, runbook, START).unwrap();
+    let id = tasks[0].step.as_ref().unwrap().runbook.clone();
+    let ids = tasks.iter().map(|task| task.id.clone()).collect();
+    commit(fleet, START, |_| tasks.into_iter().map(queued).collect());
+    (id, ids)
+}
+
+/// Does what a server does once a second. Returns the ids of the tasks that begin.
+pub(crate) fn advance(fleet: &mut Fleet, now: u64) -> Vec<String> {
+    commit(fleet, now, |fleet| fleet.tick(now, &LIMITS));
+    let records = commit(fleet, now, |fleet| fleet.advance_queues(now, &LIMITS));
+    let started = records.into_iter().filter_map(|record| match record {
+        Record::TaskChanged { task, change: quorate_fleet::TaskChange::Started, .. } => Some(task),
+        _ => None,
+    });
+    started.collect()
+}
+
+/// Ends the run of a task.
+pub(crate) fn end_run(fleet: &mut Fleet, id: &str, report: JobReport) {
+    let outcome = quorate_fleet::RunOutcome::Ended(report);
+    commit(fleet, START, |fleet| fleet.finish_try(id, outcome, START));
 }
 
 /// Returns a schedule of backups on the cluster `a`.

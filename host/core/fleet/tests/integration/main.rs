@@ -1,6 +1,7 @@
 //! Integration tests of `quorate-fleet`, in one binary so that they link once.
 #![allow(clippy::unwrap_used)]
 
+mod approval_expiry;
 mod approvals;
 mod arguments;
 mod check_alarms;
@@ -26,6 +27,8 @@ mod requests;
 mod restoration;
 mod roles;
 mod room;
+mod runbook_model;
+mod runbooks;
 mod schedules;
 mod settings;
 mod simulation;

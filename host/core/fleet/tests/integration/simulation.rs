@@ -82,6 +82,13 @@ impl Simulation<'_> {
                 self.model.add(id, schedule.task.clone());
             }
         }
+        for record in &records {
+            if let Record::TaskChanged { task, change: TaskChange::ApprovalExpired, .. } = record {
+                let asked = self.fleet.tasks_after(&records, now).remove(task).unwrap().approvals;
+                self.model.task(task).unapproved_by =
+                    asked.missing().map(|it| it.requested_by.clone());
+            }
+        }
         self.write(records);
         for cluster in &mut self.model.clusters {
             cluster.suspension.take_if(|it| it.until <= now);
@@ -509,6 +516,8 @@ impl Simulation<'_> {
         while let Some(name) = self.schedules.keys().next() {
             self.remove_schedule(name.clone());
         }
+        self.model.now += 7 * DAY + 6 * HOUR - self.model.now % DAY;
+        self.tick();
         for id in self.ids(|it| it.unapproved_by.is_some() && it.result.is_none()) {
             let revision = Some(self.stored[&id].approvals.revision());
             self.write([self.fleet.approve(&admin(), &self.stored[&id], revision).unwrap()]);
@@ -517,7 +526,6 @@ impl Simulation<'_> {
         for id in self.ids(|it| it.phase() == Phase::Blocked) {
             self.halt(&id, Halt::Cancel);
         }
-        self.model.now += 7 * DAY + 6 * HOUR - self.model.now % DAY;
         self.settle();
         while !self.fleet.tasks.is_empty() {
             let running = self.ids(|it| it.is_running);

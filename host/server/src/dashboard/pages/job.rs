@@ -3,10 +3,11 @@ use super::{
     job_actions,
     job_nodes::JobNodes,
     job_timeline, repair_pace, reports,
-    task_table::{approval, queue_reason, task_badge},
+    task_table::{approval, queue_reason, step_link, task_badge},
 };
 use crate::{
     dashboard::{
+        fields::query_string,
         followed_jobs::FollowedJob,
         page::{Page, PageContext},
         widgets::{
@@ -16,16 +17,21 @@ use crate::{
         },
     },
     problem::Problem,
+    requests::previews,
 };
 use maud::{Markup, html};
 use quorate_fleet::{Phase, Task, TaskResult};
 use quorate_journal::JobView;
+use quorate_rest::Preview;
 use quorate_schedule::JobEnd;
 use quorate_views::{
     JobOverview, StageOverview, Timeline, end_paragraph, has_partial_result, listed_state,
     undo_commands,
 };
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
+
+/// The time for which the page waits for a plan. A later rendering shows one that takes longer.
+const PREVIEW_PATIENCE: Duration = Duration::from_secs(1);
 
 pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Problem> {
     // The task comes first: if it has ended, all records of its job are on disk.
@@ -33,13 +39,35 @@ pub(super) async fn render(context: &PageContext, id: &str) -> Result<Page, Prob
     let own = context.on(&task.cluster);
     context.state.prefer_runner(&task)?;
     let pace = repair_pace::render(context, &task).await;
-    context.jobs.read(&context.state, id, move |job| page(&own, &task, pace, job)).await
+    let preview = read_preview(&own, &task).await;
+    context.jobs.read(&context.state, id, move |job| page(&own, &task, (pace, preview), job)).await
+}
+
+/// Returns what the task would do, if the user could approve it.
+async fn read_preview(context: &PageContext, task: &Task) -> Option<Preview> {
+    task.pending_approval().filter(|_| context.may_run(&task.request.command))?;
+    let cluster = context.state.fleet().clusters.get(&task.cluster).cloned()?;
+    Some(previews::read(&context.state, &cluster, task, PREVIEW_PATIENCE).await)
+}
+
+fn preview_card(task: &Task, preview: &Preview) -> Markup {
+    let (cluster, command) = (task.cluster.as_str(), task.request.command.as_str());
+    let form = query_string([("cluster", cluster), ("command", command), ("like", &task.id)]);
+    let body = html! {
+        .body {
+            p { b { "Health: " } (preview.health) }
+            @if let Some(targets) = &preview.targets { p { b { "Targets: " } (targets) } }
+            @if let Some(problem) = &preview.problem { p { b { "No plan: " } (sentence(problem)) } }
+            @for warning in &preview.warnings { (notice(Tone::Warn, sentence(warning))) }
+        }
+    };
+    card("preview", "If it began now", html! { a href={ "/run" (form) } { "Open its form" } }, body)
 }
 
 fn page(
     context: &PageContext,
     task: &Task,
-    pace: Markup,
+    (pace, preview): (Markup, Option<Preview>),
     mut job: Option<&mut FollowedJob>,
 ) -> Page {
     let (clock, now) = (context.state.clock.for_job(), context.state.now());
@@ -58,7 +86,7 @@ fn page(
     let badge = task_badge(task, is_paused, listed_state("done", is_partial, has_findings));
     let may_run = context.may_run(&task.request.command);
     let actions = if may_run { job_actions::for_job(task, view) } else { Vec::new() };
-    let approval = approval(task).filter(|_| may_run);
+    let approval = preview.as_ref().and_then(|preview| approval(task, preview));
     let details = match job {
         None => html! { .card { (without_job(task)) } },
         Some(FollowedJob { timeline, periods, .. }) => {
@@ -104,11 +132,12 @@ fn page(
                 }
                 p.muted {
                     code.line { (with_whole_flags(&task.command_line())) }
-                    " queued by " (task.by) " " (relative(task.created_at, now))
+                    " queued by " (task.by) " " (relative(task.created_at, now)) (step_link(task))
                 }
+                @if let Some(reason) = &task.reason { p #reason { "Reason: " (reason) } }
             }
             .buttons #actions tabindex="-1" {
-                @if may_run { (job_actions::render(task, &actions)) }
+                @if may_run { (job_actions::render(task, &actions, approval.as_ref())) }
             }
         }
         #notices {
@@ -117,6 +146,7 @@ fn page(
             }
             @if let Some(error) = &task.error { (error_notice(error)) }
         }
+        @if let Some(preview) = &preview { (preview_card(task, preview)) }
         (details)
     };
     let title = format!("{}{progress}: {} on {}", badge.1, task.request.command, task.cluster);

@@ -102,10 +102,15 @@ pub(super) fn for_job<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>
         Phase::Blocked | Phase::Ended if task.result == Some(TaskResult::Done) => {}
         // Its records were removed.
         Phase::Ended if task.has_job && view.is_none() => {}
+        Phase::Ended if task.step.is_some() && !task.has_job => {}
         Phase::Blocked | Phase::Ended => actions.extend(continuations(task, view)),
     }
     if task.phase != Phase::Ended {
         actions.push(plain("cancel", "Cancel the job", "cancel").confirmed(match task.phase {
+            _ if task.open_step().is_some() => {
+                "This also cancels its runbook, on all clusters. To leave out only this step, skip \
+                 it on the runbook's page."
+            }
             Phase::Blocked => "The job stays half done, and the next jobs of the queue may begin.",
             _ => "Running nodes finish, and the other nodes are left as they are.",
         }));
@@ -114,11 +119,11 @@ pub(super) fn for_job<'a>(task: &Task, view: Option<&JobView>) -> Vec<Action<'a>
 }
 
 /// Renders those buttons, with the approval and the link to a new job.
-pub(super) fn render(task: &Task, actions: &[Action<'_>]) -> Markup {
+pub(super) fn render(task: &Task, actions: &[Action<'_>], approval: Option<&Action<'_>>) -> Markup {
     let (cluster, command) = (task.cluster.as_str(), task.request.command.as_str());
     let form = query_string([("cluster", cluster), ("command", command), ("like", &task.id)]);
     html! {
-        (approve_button(task))
+        (approve_button(task, approval))
         @if task.result.is_some() { a.button #again href={ "/run" (form) } { "New job like this" } }
         @for action in actions { (action) }
     }

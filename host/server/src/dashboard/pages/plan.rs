@@ -182,6 +182,8 @@ pub(in crate::dashboard) fn render(
     let changes_ring = list(&plan["stages"]).iter().any(|it| it["change"].is_string());
     let schedule =
         schedule_form(common_fields(context, (cluster, asks), &planned, "confirm-schedule"));
+    let help = "The approver sees it, and the audit log keeps it";
+    let reason = Input { name: "reason", label: "Reason", help, ..Input::default() };
     let body = html! {
         .body {
             dl.facts {
@@ -227,6 +229,7 @@ pub(in crate::dashboard) fn render(
             }
             #stale hidden { (notice(Tone::Info, "The form has changed. Show the plan again.")) }
             form #start method="post" action="/jobs" data-quick {
+                @if needs_approval { (reason.text()) }
                 (common_fields(context, (cluster, asks), &planned, "confirm-run"))
             }
             .buttons {

@@ -5,7 +5,7 @@ use crate::{
         page::PageContext,
         widgets::{
             Action, Badge, Tone, cluster_link, job_link, progress_bar, relative, sentence, table,
-            whole_seconds, with_button_names, with_whole_flags,
+            whole_seconds, with_whole_flags,
         },
     },
     json::task_with_reason,
@@ -15,6 +15,7 @@ use crate::{
 use maud::{Markup, html};
 use quorate_fleet::{Phase, Schedule, Task, TaskResult};
 use quorate_ports::JobId;
+use quorate_rest::Preview;
 use quorate_views::{JobSummary, listed_state};
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ pub(super) fn task_badge(task: &Task, is_paused: bool, done_state: &'static str)
         (Phase::Waiting, _) if task.approvals.missing().is_some() => {
             return Badge(Tone::Warn, "needs approval");
         }
-        (Phase::Blocked, Some(TaskResult::Stopped)) => {
+        (Phase::Blocked, Some(TaskResult::Stopped | TaskResult::Done)) => {
             return Badge(Tone::Warn, "needs a decision");
         }
         (Phase::Ended, Some(TaskResult::Done)) if done_state != task.state().as_str() => {
@@ -57,7 +58,7 @@ pub(super) fn task_badge(task: &Task, is_paused: bool, done_state: &'static str)
 
 /// Returns the reason why a task waits, is stopping or is blocked. Locks the fleet.
 pub(super) fn queue_reason(state: &State, task: &Task) -> Option<String> {
-    if task.phase == Phase::Blocked {
+    if task.phase == Phase::Blocked && task.open_step().is_none() {
         let text =
             "The cluster's other disruptive jobs wait until you continue or cancel this one.";
         return Some(text.into());
@@ -85,16 +86,29 @@ pub(super) fn short_line(line: &str) -> String {
     }
 }
 
-/// Returns the button that approves a task, if that needs an approval.
-pub(super) fn approval<'a>(task: &Task) -> Option<Action<'a>> {
+/// Names the runbook in which a task is a step.
+pub(super) fn step_link(task: &Task) -> Markup {
+    let Some(step) = &task.step else { return html! {} };
+    html! {
+        " · step " (step.index) "/" (step.count) " of "
+        a href=(path(&["runbooks", &step.runbook])) { (step.name) }
+    }
+}
+
+/// Returns the button that approves a task, if that needs an approval. Its dialog has the preview.
+pub(super) fn approval<'a>(task: &Task, preview: &Preview) -> Option<Action<'a>> {
     let approval = task.pending_approval()?;
-    let question = format!(
+    let mut question = format!(
         "{} asks to run `{}` on {}. This weakens a safety check: {}.",
         approval.requested_by,
         task.command_line(),
         task.cluster,
         task.flag_list(&approval.flags)
     );
+    let reason = task.reason.as_deref().map(|reason| ("reason", reason));
+    for (label, text) in reason.into_iter().chain(preview.lines()) {
+        question += &format!("\n{label}: {text}");
+    }
     let revision = task.approvals.revision();
     let target = format!("{}?revision={revision}", path(&["jobs", &task.id, "approve"]));
     // With another id, a live page closes the open dialog instead of changing its text.
@@ -103,8 +117,8 @@ pub(super) fn approval<'a>(task: &Task) -> Option<Action<'a>> {
 }
 
 /// Renders that button. The page's script disables it for the requester.
-pub(super) fn approve_button(task: &Task) -> Markup {
-    let Some((action, approval)) = approval(task).zip(task.pending_approval()) else {
+pub(super) fn approve_button(task: &Task, action: Option<&Action<'_>>) -> Markup {
+    let Some((action, approval)) = action.zip(task.pending_approval()) else {
         return html! {};
     };
     let requester = quorate_fleet::person_of(&approval.requested_by);
@@ -130,10 +144,9 @@ pub(super) async fn task_table(
                         (with_whole_flags(&short_line(&task.command_line())))
                     }
                     small {
-                        span.mono { (task.id) } " by " (task.by)
+                        span.mono { (task.id) } " by " (task.by) (step_link(task))
                         @if let Some(reason) = queue_reason(state, task) {
-                            @let button = approval(task).filter(|_| may_run);
-                            " · " (with_button_names(&button, sentence(&reason)))
+                            " · " (sentence(&reason))
                         }
                         @if let Some(error) = &task.error { " · " (short_line(&error.text)) }
                     }
@@ -150,7 +163,12 @@ pub(super) async fn task_table(
                         (whole_seconds(task.ended_at.unwrap_or(now).saturating_sub(start)))
                     }
                 }
-                td.buttons { @if may_run { (approve_button(task)) } }
+                td.buttons {
+                    // Only the job's page shows what an approval would allow.
+                    @if may_run && task.pending_approval().is_some() {
+                        a.button href=(path(&["jobs", &task.id])) { "Review" }
+                    }
+                }
             }
         }
     };
