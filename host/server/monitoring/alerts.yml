@@ -146,6 +146,14 @@ groups:
           summary: Schedule {{ $labels.schedule }} on {{ $labels.cluster }} is overdue.
           description: It has not succeeded within its deadline. Run `quorate schedule show {{ $labels.schedule }}`.
 
+      - alert: QuorateScheduleAlarm
+        expr: quorate_schedule_alarm == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Schedule {{ $labels.schedule }} lacks consent, or fails its check.
+          description: Run `quorate schedule show {{ $labels.schedule }}`.
+
       - alert: QuorateScheduleFailed
         expr: |-
           quorate_schedule_last_failed == 1

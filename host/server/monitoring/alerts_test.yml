@@ -300,6 +300,21 @@ tests:
               summary: Schedule weekly on prod is overdue.
               description: It has not succeeded within its deadline. Run `quorate schedule show weekly`.
 
+  - name: QuorateScheduleAlarm
+    interval: 1m
+    input_series:
+      - series: quorate_schedule_alarm{cluster="shop",schedule="nightly@shop",command="backup"}
+        values: 0x10 1x60
+    alert_rule_test:
+      - {eval_time: 12m, alertname: QuorateScheduleAlarm, exp_alerts: []}
+      - eval_time: 17m
+        alertname: QuorateScheduleAlarm
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: shop, schedule: nightly@shop, command: backup}
+            exp_annotations:
+              summary: Schedule nightly@shop lacks consent, or fails its check.
+              description: Run `quorate schedule show nightly@shop`.
+
   - name: QuorateScheduleFailed
     interval: 1m
     input_series:

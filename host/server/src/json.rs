@@ -5,6 +5,7 @@ mod events;
 pub(crate) mod findings;
 mod healing_events;
 mod lifecycle_events;
+mod member_events;
 mod person_events;
 mod runbooks;
 mod servers;
@@ -18,7 +19,7 @@ pub(crate) use servers::servers_json;
 pub(crate) use tasks::{task_json, task_with_reason};
 
 use crate::{live::coverage_snapshot::CoverageSnapshot, state::State};
-use quorate_fleet::{CheckAlarm, Cluster, ClusterNode, Schedule, Suspension, Token};
+use quorate_fleet::{CheckAlarm, Cluster, ClusterNode, Fleet, Schedule, Suspension, Token};
 use quorate_rest as rest;
 use quorate_views::Timestamp;
 use serde_json::json;
@@ -68,6 +69,7 @@ pub(crate) fn cluster_json(cluster: &Cluster) -> rest::Cluster {
         health: worst_state(cluster).map(String::from),
         check_alarms: Vec::from_iter(cluster.check_alarms.iter().map(check_alarm_json)),
         suspension: cluster.suspension.as_ref().map(suspension_json),
+        ended_schedules: Vec::new(),
     }
 }
 
@@ -113,12 +115,26 @@ pub(crate) fn coverage_json(cluster: &Cluster, coverage: &CoverageSnapshot) -> r
     }
 }
 
+/// Like [`schedule_json`], and adds the members to a schedule by label.
+pub(crate) fn schedule_in(fleet: &Fleet, schedule: &Schedule) -> rest::Schedule {
+    let member = |own: &Schedule| rest::ScheduleMember {
+        name: own.name.clone(),
+        cluster: own.spec.cluster.clone(),
+        overdue: own.is_overdue,
+        last_result: own.last_task.as_ref().map(|(_, result)| result.as_str().into()),
+        alarm: own.alarm(),
+    };
+    let members = fleet.members_of(&schedule.name).map(member);
+    let members = schedule.is_by_label().then(|| members.collect());
+    rest::Schedule { members, ..schedule_json(&fleet.with_state_of_members(schedule)) }
+}
+
 pub(crate) fn schedule_json(schedule: &Schedule) -> rest::Schedule {
     const NEXT_RUNS: usize = 5;
     let timing = schedule.timing();
     let local_time = |at: u64| timing.as_ref()?.local_time(at);
     let next_runs = Vec::from_iter(schedule.next_runs().take(NEXT_RUNS).filter_map(local_time));
-    let next = schedule.next_run().filter(|_| !schedule.spec.paused);
+    let next = schedule.next_run().filter(|_| !schedule.spec.paused && !schedule.is_held());
     let last = schedule.last_task.as_ref();
     rest::Schedule {
         name: schedule.name.clone(),
@@ -137,6 +153,9 @@ pub(crate) fn schedule_json(schedule: &Schedule) -> rest::Schedule {
         last_success: schedule.last_success.map(Timestamp::new),
         overdue_from: schedule.deadline_at().map(Timestamp::new),
         overdue: schedule.is_overdue,
+        members: None,
+        member_of: schedule.member.as_ref().map(|member| member.of.clone()),
+        alarm: schedule.alarm(),
     }
 }
 

@@ -51,6 +51,10 @@ const METRICS: &[(&str, &str)] = &[
     ("task_oldest_wait_seconds", "Age of the oldest waiting task, by reason."),
     ("tasks_ended_total", "Tasks that have ended, by result."),
     ("schedule_overdue", "1 if the schedule's deadline has passed."),
+    (
+        "schedule_alarm",
+        "1 if a schedule by label lacks consent on the cluster, or fails its check.",
+    ),
     ("schedule_paused", "1 if the schedule is paused."),
     ("schedule_last_failed", "1 if the schedule's last task did not succeed."),
     (
@@ -208,6 +212,9 @@ impl Samples {
             ("command", &spec.request.command),
         ];
         self.add("schedule_overdue", &labels, schedule.is_overdue);
+        if schedule.member.is_some() {
+            self.add("schedule_alarm", &labels, schedule.alarm().is_some());
+        }
         self.add("schedule_paused", &labels, spec.paused);
         let has_failed = schedule.last_task.as_ref().is_some_and(|it| it.1.as_str() != "done");
         self.add("schedule_last_failed", &labels, has_failed);

@@ -4,6 +4,7 @@ pub(crate) mod clock;
 pub(crate) mod coverage;
 pub(crate) mod healing;
 pub(crate) mod health;
+pub(crate) mod label_members;
 mod maintenance;
 pub(crate) mod node_certificates;
 pub(crate) mod placement;

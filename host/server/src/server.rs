@@ -163,6 +163,8 @@ impl Server {
         loops.spawn_on(jobs.handle(), name, &state, monitors::backup_stores::run);
         let name = "monitor of the nodes' certificates";
         loops.spawn_on(jobs.handle(), name, &state, monitors::node_certificates::run);
+        let name = "check of schedules by label";
+        loops.spawn_on(jobs.handle(), name, &state, monitors::label_members::run);
         loops.spawn("monitor of racks", &state, monitors::placement::run);
         loops.spawn("monitor of the clock", &state, monitors::clock::run);
         loops.spawn("monitor of single sign-on", &state, monitors::sign_on::run);

@@ -7,6 +7,7 @@ mod commands;
 mod coverage;
 mod cql_verbs;
 mod demo;
+mod label_schedules;
 mod partial_results;
 mod ring_changes;
 mod secret_arguments;

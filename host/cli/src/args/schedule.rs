@@ -29,6 +29,12 @@ pub(crate) enum ScheduleVerb {
     Pause(ScheduleName),
     /// Resume a paused schedule
     Resume(ScheduleName),
+    /// Let a schedule by label do all its work on a cluster that got the label later
+    Consent {
+        /// The schedule and the cluster, as its alarm names them
+        #[arg(value_name = "SCHEDULE@CLUSTER")]
+        name: String,
+    },
     /// Remove a schedule; its jobs stay
     Remove(ScheduleName),
 }
@@ -64,7 +70,7 @@ pub(crate) struct ScheduleAddArgs {
     /// Replace a schedule with this name
     #[arg(long)]
     pub(crate) replace: bool,
-    /// The command with its flags, such as: repair -c prod
+    /// The command with its flags, such as: repair -c prod, or repair -c env=prod
     #[arg(last = true, required = true, value_name = "COMMAND")]
     pub(crate) command: Vec<String>,
 }

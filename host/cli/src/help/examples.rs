@@ -102,6 +102,8 @@ pub(super) const EXAMPLES: &[&str] = &[
      --deadline 8d -- repair -c prod",
     "schedule list",
     "schedule run weekly-repair",
+    "schedule add nightly --cron @daily --zone UTC -- backup -c env=prod",
+    "schedule consent nightly@shop",
     "schedule add flush --cron '@every 6h' --zone UTC -- flush -c prod",
     "schedule list -c prod --output json",
     "schedule show weekly-repair",

@@ -2,7 +2,7 @@
 use super::{
     api_client::{ApiClient, ApiError, encoded},
     cluster_edit::{edited, read_flags},
-    listing::{cell, time_cell},
+    listing::{cell, joined, time_cell},
     received::Received,
     settings_text::{print_settings, print_table},
     templates,
@@ -107,6 +107,9 @@ fn save(
         print_line(&format!("connected to {}", ring_text(&saved)));
     }
     print_line(&format!("saved cluster {} on {}", edit.name, client.url()));
+    if let Some(names) = joined(&saved.ended_schedules) {
+        print_line(&format!("these schedules end with the label: {names}"));
+    }
     Ok(())
 }
 

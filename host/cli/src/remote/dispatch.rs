@@ -155,7 +155,7 @@ fn commands_for(url: &str, words: &[OsString]) -> Result<CommandCatalog, EngineE
     }
 }
 
-/// Reads the command of a schedule, and uploads its files. Returns its cluster and the request.
+/// Reads the command of a schedule, and uploads its files. Returns its `-c` and the request.
 fn parse_request(
     client: &ApiClient,
     words: &[String],
@@ -183,11 +183,6 @@ fn parse_request(
         return Err(EngineError::usage("a schedule cannot have --reason"));
     }
     refuse_cluster_change(call.manifest)?;
-    match requests::for_command(client, &call)? {
-        (ClusterTarget::Named(name), request) => Ok((name, request)),
-        (ClusterTarget::Labelled(_), _) => {
-            Err(EngineError::usage("a schedule needs one cluster, not labels")
-                .hint("add one schedule for each cluster, with -c NAME"))
-        }
-    }
+    let (_, request) = requests::for_command(client, &call)?;
+    Ok((call.spec.cluster.map(|selection| selection.name).unwrap_or_default(), request))
 }

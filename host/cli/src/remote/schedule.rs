@@ -13,19 +13,22 @@ use crate::{
 };
 use quorate_engine::EngineError;
 use quorate_fleet::{ScheduleSpec, TaskRequest, Timing, parse_period};
-use quorate_rest::{Cluster, Object, SavedDefinition, Schedule, Slot, Tasks};
-use quorate_views::{Timestamp, listed_state, table};
+use quorate_rest::{Cluster, Object, SavedDefinition, Schedule, ScheduleMember, Slot, Tasks};
+use quorate_views::{Timestamp, counted, listed_state, table};
 use serde_json::{Value, json};
 
 /// The number of coming runs whose gaps are compared with a deadline.
 const SLOTS_FOR_DEADLINE: usize = 60;
 
-/// Turns the arguments after `--` into a cluster's name and a request, and uploads its files.
+/// Turns the arguments after `--` into the value of `-c` and a request, and uploads its files.
 pub(crate) type RequestParser<'a> =
     &'a dyn Fn(&[String]) -> Result<(String, TaskRequest), EngineError>;
 
 /// The number of slots that `show` lists.
 const RECENT_SLOTS: usize = 10;
+
+/// The number of clusters of a schedule by label that a text names, unless it is that of `show`.
+const NAMED_MEMBERS: usize = 5;
 
 pub(super) fn run(
     verb: ScheduleVerb,
@@ -58,8 +61,23 @@ pub(super) fn run(
         ScheduleVerb::Run(schedule) => {
             let queued =
                 client.post::<Tasks>(&format!("{}/run", path_of(&schedule.name)), &Object {})?;
-            let id = cell(queued.tasks.first().map(|task| &task.id));
-            print_text(&format!("queued task {id}; follow it with `quorate watch {id}`"));
+            print_text(&match &queued.tasks[..] {
+                [task] => format!("queued task {0}; follow it with `quorate watch {0}`", task.id),
+                all => format!("queued {}; see `quorate queue`", counted(all.len(), "task")),
+            });
+            let saved = client.get::<Schedule>(&path_of(&schedule.name))?;
+            for member in members(&saved) {
+                if queued.tasks.iter().all(|task| task.cluster != member.cluster) {
+                    let why = member.alarm.as_deref().unwrap_or("it is not ready, or has one");
+                    eprint_line(&format!("warning: no task for {}: {why}", member.cluster));
+                }
+            }
+        }
+        ScheduleVerb::Consent { name } => {
+            client.call("POST", &format!("{}/consent", path_of(&name)), &[], None)?;
+            let schedule = client.get::<Schedule>(&path_of(&name))?;
+            print_text(&format!("schedule {name} has your consent: {}", cell(&schedule.line)));
+            print_text(&next_run_line(&schedule));
         }
         ScheduleVerb::Pause(schedule) => set_paused(client, &schedule.name, true)?,
         ScheduleVerb::Resume(schedule) => set_paused(client, &schedule.name, false)?,
@@ -71,6 +89,33 @@ pub(super) fn run(
         }
     }
     Ok(())
+}
+
+fn members(schedule: &Schedule) -> &[ScheduleMember] {
+    schedule.members.as_deref().unwrap_or_default()
+}
+
+/// Returns a schedule's cluster, or its labels with the number of their clusters.
+fn clusters_text(schedule: &Schedule) -> String {
+    let count =
+        schedule.members.as_ref().map(|all| format!(" ({})", counted(all.len(), "cluster")));
+    cell(&schedule.definition.cluster) + &count.unwrap_or_default()
+}
+
+/// Returns the alarms of a schedule, or of its members.
+fn alarms(schedule: &Schedule) -> Vec<String> {
+    let of_members = members(schedule).iter().flat_map(|member| &member.alarm);
+    schedule.alarm.iter().chain(of_members).map(cell).collect()
+}
+
+/// Returns the first alarms of a schedule, each after a line break.
+fn alarm_lines(schedule: &Schedule) -> String {
+    let mut all = alarms(schedule);
+    if all.len() > NAMED_MEMBERS {
+        let (more, name) = (all.split_off(NAMED_MEMBERS).len(), cell(&schedule.name));
+        all.push(format!("and {more} more; see `quorate schedule show {name}`"));
+    }
+    all.iter().flat_map(|line| ["\n", line]).collect()
 }
 
 fn path_of(name: &str) -> String {
@@ -107,16 +152,28 @@ fn add(
         let spec = ScheduleSpec { request, ..spec.clone() };
         client.put::<Schedule>(&path, &[precondition(etag.as_deref())], &spec)
     })?;
-    print_text(&format!("saved schedule {name} for {}: {}", spec.cluster, cell(&saved.line)));
-    print_text(&next_runs_text(&saved));
+    let (clusters, line) = (clusters_text(&saved), cell(&saved.line));
+    print_text(&format!("saved schedule {name} for {clusters}: {line}"));
+    print_text(&(next_runs_text(&saved) + &alarm_lines(&saved)));
     // The deadline is compared with a crontab's times, so they must be those of the schedule.
     if let Some(warning) = cron_warning(&saved).or_else(|| deadline_warning(&spec, now())) {
         eprint_line(&warning);
     }
-    if let Some(warning) = gc_grace_warning(client, &spec.cluster, &name) {
+    // A dry run on each of hundreds of clusters would take too long.
+    let (name, cluster) = match saved.members.as_deref() {
+        None => (&name, &spec.cluster),
+        Some([]) => return Ok(()),
+        Some([first, ..]) => {
+            let jitter = cell(&saved.definition.jitter);
+            print_text(&format!("the clusters begin at different times, up to {jitter} later"));
+            print_text(&format!("the dry run checks only {}", first.cluster));
+            (&first.name, &first.cluster)
+        }
+    };
+    if let Some(warning) = gc_grace_warning(client, cluster, name) {
         eprint_line(&format!("warning: {warning}"));
     }
-    check_schedule(client, &spec.cluster, &spec.request);
+    check_schedule(client, cluster, &spec.request);
     print_text(&format!("to try it now, run `quorate schedule run {name}`"));
     Ok(())
 }
@@ -149,7 +206,8 @@ fn deadline_warning(spec: &ScheduleSpec, now: u64) -> Option<String> {
 fn set_paused(client: &ApiClient, name: &str, paused: bool) -> Result<(), EngineError> {
     let path = path_of(name);
     let (mut schedule, etag) = client.get_with_etag::<Schedule>(&path)?;
-    if schedule.definition.paused != paused {
+    // Resuming a schedule by label makes the caller its author, even if it was not paused.
+    if schedule.definition.paused != paused || schedule.members.is_some() && !paused {
         // The keys of a newer server must be sent back.
         let mut json = schedule.json["definition"].take();
         json["paused"] = json!(paused);
@@ -173,8 +231,13 @@ fn next_run_line(schedule: &Schedule) -> String {
     match schedule.next_run_local.as_ref() {
         Some(time) => format!("next run: {time}"),
         None if schedule.definition.paused => {
+            let name = cell(schedule.member_of.as_ref().unwrap_or(&schedule.name));
             format!("schedule {name} is paused; resume it with `quorate schedule resume {name}`")
         }
+        None if schedule.member_of.is_some() => {
+            schedule.alarm.clone().unwrap_or_else(|| format!("schedule {name} is not checked yet"))
+        }
+        None if schedule.members.is_some() => format!("no cluster has the labels of {name}"),
         None => format!("schedule {name} has no next run: no later date matches its cron line"),
     }
 }
@@ -184,6 +247,7 @@ fn state(schedule: &Schedule) -> String {
         (true, true) => "OVERDUE, paused",
         (true, false) => "OVERDUE",
         (false, true) => "paused",
+        (false, false) if !alarms(schedule).is_empty() => "ALARM",
         (false, false) => "active",
     };
     state.into()
@@ -201,14 +265,7 @@ fn list_text(schedules: &[Received<Schedule>]) -> String {
     let row = |schedule: &Received<Schedule>| {
         let [name, next, line] =
             [cell(&schedule.name), cell(&schedule.next_run_local), cell(&schedule.line)];
-        [
-            name,
-            cell(&schedule.definition.cluster),
-            state(schedule),
-            last_result(schedule),
-            next,
-            line,
-        ]
+        [name, clusters_text(schedule), state(schedule), last_result(schedule), next, line]
     };
     let titles = ["SCHEDULE", "CLUSTER", "STATE", "LAST RUN", "NEXT RUN", "COMMAND"];
     let mut text = titled_table(titles, schedules.iter().map(row));
@@ -218,11 +275,29 @@ fn list_text(schedules: &[Received<Schedule>]) -> String {
             "\n{name} has not succeeded within {deadline}; see `quorate schedule show {name}`"
         );
     }
+    text.extend(schedules.iter().map(|schedule| alarm_lines(schedule)));
     text
 }
 
+/// Lists those clusters of a schedule by label that need an operator.
+fn members_text(name: &str, members: &[ScheduleMember]) -> String {
+    let problem = |member: &ScheduleMember| {
+        let failure = member.last_result.as_ref().filter(|result| *result != "done");
+        let failure = failure.map(|result| format!("last task: {result}"));
+        let text = member.alarm.clone().or(member.overdue.then(|| "overdue".into())).or(failure)?;
+        Some([cell(&member.cluster), cell(&text)])
+    };
+    let rows = Vec::from_iter(members.iter().filter_map(problem));
+    let found = match rows.is_empty() {
+        true => "no cluster has a problem".into(),
+        false => titled_table(["CLUSTER", "PROBLEM"], rows),
+    };
+    let advice = format!("for the runs of one cluster, see `quorate schedule show {name}@CLUSTER`");
+    format!("{found}\n{advice}")
+}
+
 fn show_text(schedule: &Schedule, slots: &[Received<Slot>]) -> String {
-    let SavedDefinition { cluster, cron, zone, grace, overlap, jitter, deadline, .. } =
+    let SavedDefinition { cron, zone, grace, overlap, jitter, deadline, .. } =
         schedule.definition.clone();
     let utc = |time: &Timestamp| format!("{} UTC", time_cell(time));
     let pair = |(first, second): (String, String)| format!("{first} ({second})");
@@ -231,7 +306,8 @@ fn show_text(schedule: &Schedule, slots: &[Received<Slot>]) -> String {
     let fields = [
         ("schedule", Some(schedule.name.clone())),
         ("state", Some(state(schedule))),
-        ("cluster", Some(cluster)),
+        ("alarm", schedule.alarm.clone()),
+        ("cluster", Some(clusters_text(schedule))),
         ("command", Some(schedule.line.clone())),
         ("cron", Some(pair((cron, zone)))),
         ("overlap", Some(overlap)),
@@ -253,6 +329,7 @@ fn show_text(schedule: &Schedule, slots: &[Received<Slot>]) -> String {
         [time_cell(&slot.last), outcome, cell(&slot.task)]
     };
     let recent = match slots {
+        _ if schedule.members.is_some() => members_text(&schedule.name, members(schedule)),
         [] => "no run has been due yet".into(),
         _ => titled_table(["DUE (UTC)", "OUTCOME", "TASK"], slots.iter().rev().map(row)),
     };

@@ -158,7 +158,7 @@ impl<'a> Call<'a> {
                 change_of("task", Subject::Job)
             }
             ["cluster", "add" | "set" | "remove"] => change_of("name", Subject::Cluster),
-            ["schedule", "add" | "run" | "pause" | "resume" | "remove"] => {
+            ["schedule", "add" | "run" | "pause" | "resume" | "consent" | "remove"] => {
                 change_of("name", Subject::Schedule)
             }
             ["token" | "plugin" | "server", _]

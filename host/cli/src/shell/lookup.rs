@@ -74,6 +74,10 @@ fn cluster_name(name: &str) -> Result<String, EngineError> {
     (!name.is_empty()).then(|| name.to_owned()).ok_or_else(|| unreadable("cluster"))
 }
 
+fn schedule_info(schedule: &Received<Schedule>) -> Result<[String; 3], EngineError> {
+    Ok([schedule.name.clone(), cluster_name(&schedule.definition.cluster)?, schedule.line.clone()])
+}
+
 fn unreadable(what: &str) -> EngineError {
     EngineError::unreadable(format!("the server's answer has no {what}"))
         .hint("use the same version of quorate as the server")
@@ -178,14 +182,16 @@ impl Lookup {
     /// Returns the name, the cluster and the command of each schedule.
     pub(super) fn schedules(&self) -> Result<Vec<[String; 3]>, EngineError> {
         let Some(client) = &self.client else { return Ok(Vec::new()) };
-        let read = |schedule: &Received<Schedule>| {
-            Ok([
-                schedule.name.clone(),
-                cluster_name(&schedule.definition.cluster)?,
-                schedule.line.clone(),
-            ])
-        };
-        client.list("/schedules")?.iter().map(read).collect()
+        client.list("/schedules")?.iter().map(schedule_info).collect()
+    }
+
+    /// Returns the same for one schedule, even if it is a member that the list leaves out.
+    pub(super) fn schedule(&self, name: &str) -> Result<Option<[String; 3]>, EngineError> {
+        let Some(client) = &self.client else { return Ok(None) };
+        match client.get(&format!("/schedules/{}", encoded(name))) {
+            Err(failure) if failure.code.as_deref() == Some("unknown-schedule") => Ok(None),
+            answer => schedule_info(&answer?).map(Some),
+        }
     }
 
     /// Returns the id and the fault of each finding that has not ended.

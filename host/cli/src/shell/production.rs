@@ -77,8 +77,7 @@ impl ProductionChange {
                     change.job = Some(found.id.clone());
                 }
                 Subject::Schedule(name) => {
-                    let found = lookup.schedules()?.into_iter().find(|it| it[0] == *name);
-                    let Some([name, cluster, line]) = found else { continue };
+                    let Some([name, cluster, line]) = lookup.schedule(name)? else { continue };
                     change.details.push(format!("schedule {name}: {line}"));
                     subject = Subject::Cluster(cluster);
                 }

@@ -54,7 +54,7 @@ impl Fleet {
     pub(crate) fn correct_times(&mut self, jump: ClockJump) {
         let now = jump.to;
         let clamp = |at: &mut u64| *at = now.min(*at);
-        for schedule in self.schedules.values_mut() {
+        for schedule in self.schedules.values_mut().chain(self.label_schedules.values_mut()) {
             correct_schedule(schedule, jump, self.clock.last_jump);
         }
         for task in self.tasks.values_mut() {

@@ -80,18 +80,23 @@ impl Fleet {
             .then(|| Record::DrillAlarm { cluster: name.into(), is_overdue })
     }
 
-    /// Returns the record that reports the end of a cluster's scheduled backups, if that follows
-    /// from replacing a schedule with `new`. `None` removes the schedule.
-    pub fn backup_unscheduled_record(&self, name: &str, new: Option<&Schedule>) -> Option<Record> {
-        let old = self.schedules.get(name)?;
-        let cluster = self.clusters.get(&old.spec.cluster)?;
-        let mut remaining = self.schedules.values().filter(|other| other.name != name).chain(new);
-        let was_last = makes_complete_backups(old, cluster)
-            && !remaining.any(|schedule| makes_complete_backups(schedule, cluster));
-        was_last.then(|| Record::BackupUnscheduled {
-            cluster: cluster.name.clone(),
-            schedule: name.into(),
-        })
+    /// Returns a record for each cluster whose scheduled backups end if the schedules `old` are
+    /// replaced with `new`.
+    pub fn backup_unscheduled_records(&self, old: &[&Schedule], new: &[&Schedule]) -> Vec<Record> {
+        let replaced = BTreeSet::from_iter(old.iter().map(|schedule| &schedule.name));
+        let is_backup = |schedule: &&Schedule| {
+            let cluster = self.clusters.get(&schedule.spec.cluster);
+            cluster.is_some_and(|cluster| makes_complete_backups(schedule, cluster))
+        };
+        let kept = self.schedules.values().filter(|schedule| !replaced.contains(&schedule.name));
+        let remaining = kept.chain(new.iter().copied()).filter(is_backup);
+        let mut settled = BTreeSet::from_iter(remaining.map(|schedule| &schedule.spec.cluster));
+        let ended = old.iter().copied().filter(is_backup);
+        let record = |Schedule { name, spec, .. }: &Schedule| Record::BackupUnscheduled {
+            cluster: spec.cluster.clone(),
+            schedule: name.clone(),
+        };
+        ended.filter(|schedule| settled.insert(&schedule.spec.cluster)).map(record).collect()
     }
 
     /// Returns the records for those alarms of a cluster that differ from the recorded ones.

@@ -50,8 +50,11 @@ pub struct Fleet {
     pub clusters: BTreeMap<String, Cluster>,
     /// The tasks that have not ended, by id.
     pub tasks: BTreeMap<String, Task>,
-    /// The schedules, by name.
+    /// The schedules of single clusters, by name. Those by label have their members here.
     pub schedules: BTreeMap<String, Schedule>,
+    /// The schedules by label, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub label_schedules: BTreeMap<String, Schedule>,
     /// The tokens, by name.
     pub tokens: BTreeMap<String, Token>,
     #[serde(default)]
@@ -108,7 +111,8 @@ pub struct Fleet {
 impl Fleet {
     /// Restores what a snapshot leaves out. Call it after deserializing one.
     pub fn restore(&mut self) {
-        self.schedules.values_mut().for_each(|it| it.set_handled_until(it.handled_until));
+        let all = self.schedules.values_mut().chain(self.label_schedules.values_mut());
+        all.for_each(|it| it.set_handled_until(it.handled_until));
         self.people.restore_memberships();
     }
 
@@ -199,7 +203,7 @@ impl Fleet {
             let hint = format!("wait for its end, or run `quorate cancel {id}`");
             return in_use(format!("the unfinished task {id}"), hint);
         }
-        if let Some(it) = self.schedules.values().find(|it| it.spec.cluster == name) {
+        if let Some(it) = self.saved_schedules().find(|it| it.spec.cluster == name) {
             let hint = format!("first run `quorate schedule remove {}`", it.name);
             return in_use(format!("the schedule {}", it.name), hint);
         }
@@ -259,9 +263,11 @@ impl Fleet {
                 (cluster.name, cluster.spec, cluster.version) =
                     (name.clone(), spec.clone(), *version);
                 self.last_version = self.last_version.max(*version);
+                self.follow_cluster(name, at);
             }
             Record::ClusterRemoved { cluster } => {
                 self.clusters.remove(cluster);
+                self.follow_cluster(cluster, at);
                 self.deleted_clusters.remove(cluster);
                 self.lapsed_suspensions.remove(cluster);
                 self.healing.remove_cluster(cluster);
@@ -388,9 +394,10 @@ impl Fleet {
                 let mut schedule = (**schedule).clone();
                 schedule.set_handled_until(schedule.handled_until);
                 self.last_version = self.last_version.max(schedule.version);
-                self.schedules.insert(schedule.name.clone(), schedule);
+                self.store_schedule(schedule, at);
             }
-            Record::ScheduleRemoved { schedule, .. } => drop(self.schedules.remove(schedule)),
+            Record::ScheduleRemoved { schedule, .. } => self.remove_schedule(schedule),
+            Record::Member(record) => self.apply_member(record),
             Record::Slots { schedule, last, count, outcome, .. } => {
                 if let Some(schedule) = self.schedules.get_mut(schedule) {
                     schedule.set_handled_until(*last);

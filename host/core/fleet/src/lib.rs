@@ -23,9 +23,12 @@ mod dead_nodes;
 mod fleet;
 mod healing;
 mod health;
+mod label_members;
+mod label_schedules;
 mod lifecycle;
 mod login;
 mod long_waits;
+mod member;
 mod people;
 mod pool_state;
 mod pools;
@@ -80,6 +83,8 @@ pub use healing::{
     state::Healing,
 };
 pub use health::{NodeHealth, ProbeHistory};
+pub use label_members::MemberCheck;
+pub use label_schedules::LabelDraft;
 pub use lifecycle::{
     creation::{CreationRequest, check_plain_values, name_taken},
     deletion::check_keeps_cluster,
@@ -88,6 +93,7 @@ pub use lifecycle::{
 };
 pub use login::Login;
 pub use long_waits::LongWaits;
+pub use member::{Member, MemberChange, MemberHold, MemberRecord};
 pub use people::{
     GroupMembership, Identity, LoginKind, People, PersonLogin, PersonRecord, parse_person,
     selects_person,

@@ -8,6 +8,7 @@ use crate::{
     health::NodeHealth,
     lifecycle::state::LifecycleRecord,
     login::Login,
+    member::MemberRecord,
     people::PersonRecord,
     pool_state::{Leader, LeaderEnd},
     schedule::Schedule,
@@ -34,6 +35,8 @@ pub enum SlotOutcome {
     Suspended,
     /// It was skipped, because the schedule was paused.
     Paused,
+    /// It was skipped, because a schedule by label may not run on this cluster.
+    Held,
 }
 
 impl SlotOutcome {
@@ -46,6 +49,7 @@ impl SlotOutcome {
             Self::Missed => ("missed", None),
             Self::Suspended => ("suspended", None),
             Self::Paused => ("paused", None),
+            Self::Held => ("held", None),
         }
     }
 }
@@ -96,6 +100,8 @@ pub enum Record {
     ScheduleSaved(Box<Schedule>),
     /// A schedule was removed. Its tasks and slots stay.
     ScheduleRemoved { schedule: String, cluster: String },
+    /// A schedule by label was checked on one cluster, or has got consent there.
+    Member(MemberRecord),
     /// The `count` slots from `first` to `last` were handled. Only missed slots share a record.
     Slots {
         schedule: String,
@@ -192,6 +198,7 @@ impl Record {
             Self::Lifecycle(record) => record.cluster(),
             Self::CheckIn(record) => Some(record.cluster()),
             Self::TaskQueued(task) => Some(&task.cluster),
+            Self::Member(record) => Some(&record.cluster),
             Self::ScheduleSaved(schedule) => Some(&schedule.spec.cluster),
             Self::ServerStarted { .. }
             | Self::ServerDrained { .. }

@@ -1,10 +1,13 @@
 //! A schedule: a request, its times, and what has become of its slots.
 use crate::{
+    cluster::Cluster,
     cron_dialect::{CronDialect, CronFields},
+    member::Member,
     refusal::Refusal,
     request::{TaskRequest, is_default},
     task::{Needs, Task, TaskResult},
     timing::{Timing, parse_period},
+    token::Token,
 };
 use quorate_spec::{CommandRoles, duration_text};
 use schemars::JsonSchema;
@@ -36,7 +39,7 @@ pub enum Overlap {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "ScheduleDefinition")]
 pub struct ScheduleSpec {
-    /// The cluster's name.
+    /// The cluster's name, or `KEY=VALUE[,KEY=VALUE]` for all clusters with these labels.
     pub cluster: String,
     /// The request of each task.
     pub request: TaskRequest,
@@ -65,6 +68,18 @@ pub struct ScheduleSpec {
 }
 
 impl ScheduleSpec {
+    /// Returns `true` if `cluster` is meant as labels, and not as a name.
+    pub fn is_by_label(&self) -> bool {
+        self.cluster.contains('=')
+    }
+
+    /// Returns the labels in `cluster`; `None` if that is a name, or has a key twice.
+    pub fn labels(&self) -> Option<BTreeMap<String, String>> {
+        let pair = |text: &str| text.split_once('=').map(|(key, value)| (key.into(), value.into()));
+        let labels: BTreeMap<_, _> = self.cluster.split(',').map(pair).collect::<Option<_>>()?;
+        (labels.len() == self.cluster.split(',').count()).then_some(labels)
+    }
+
     /// Checks the times. `now` is milliseconds since 1970.
     ///
     /// # Errors
@@ -122,6 +137,12 @@ pub struct Schedule {
     /// An admin saved its request, so its slots need no approval.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_by_admin: bool,
+    /// The labels of a schedule by label, and its author's rights on them; `None` for others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) author: Option<Box<Token>>,
+    /// Its state as one cluster's part of a schedule by label; `None` for others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member: Option<Member>,
     /// A number that rises with each change of `spec`.
     pub version: u64,
     /// The time of its creation.
@@ -151,6 +172,48 @@ pub struct Schedule {
 }
 
 impl Schedule {
+    /// Returns `true` if it has labels in place of a cluster. Only its members have slots.
+    pub fn is_by_label(&self) -> bool {
+        self.author.is_some()
+    }
+
+    pub(crate) fn selects(&self, cluster: &Cluster) -> bool {
+        self.author.as_ref().is_some_and(|author| cluster.has_labels(&author.labels))
+    }
+
+    /// Returns `true` for a member whose tasks may not be queued.
+    pub fn is_held(&self) -> bool {
+        self.member.as_ref().is_some_and(Member::is_held)
+    }
+
+    /// Returns the reason why a member does not run as it was saved, and the remedy.
+    pub fn alarm(&self) -> Option<String> {
+        self.member.as_ref()?.alarm(&self.name)
+    }
+
+    pub(crate) fn check_is_not_held(&self) -> Result<(), Refusal> {
+        if !self.is_held() {
+            return Ok(());
+        }
+        let (name, hint) = (&self.name, "then try again");
+        let unchecked =
+            format!("schedule {name} is not checked yet; wait until its cluster is ready");
+        Err(Refusal::conflict("schedule-held", self.alarm().unwrap_or(unchecked), hint))
+    }
+
+    /// Checks that an operator may change or remove it by itself.
+    ///
+    /// # Errors
+    /// It is a member.
+    pub fn check_is_no_member(&self) -> Result<(), Refusal> {
+        let Some(Member { of, .. }) = &self.member else { return Ok(()) };
+        let message = format!("schedule {} is a part of the schedule {of}", self.name);
+        let hint = format!(
+            "change {of} itself; to leave out one cluster, suspend it or take its label away"
+        );
+        Err(Refusal::conflict("schedule-by-label", message, &hint))
+    }
+
     /// Returns its command line, without the cluster.
     pub fn command_line(&self) -> String {
         self.spec.request.command_line_for(self.roles.as_ref().map(|roles| &roles.spellings))
@@ -178,16 +241,17 @@ impl Schedule {
         self.next_slot.map(|slot| self.due_at(slot))
     }
 
-    /// Returns the coming slots from a time on, without their jitter. A paused schedule has none.
+    /// Returns the coming slots from a time on, without their jitter; none if it is paused or held.
     pub fn slots_from(&self, from: u64) -> impl Iterator<Item = u64> + use<> {
-        let timing = self.timing().filter(|_| !self.spec.paused);
+        let timing = self.timing().filter(|_| !self.spec.paused && !self.is_held());
         let first = timing.as_ref().and_then(|timing| timing.first_from(self.next_slot?, from));
         std::iter::successors(first, move |slot| timing.as_ref()?.next_after(*slot))
     }
 
     /// Returns the time from which the schedule is overdue, unless a task succeeds before.
     pub fn deadline_at(&self) -> Option<u64> {
-        Some(self.last_success.unwrap_or(self.created_at) + self.deadline_ms()?)
+        let deadline = self.deadline_ms().filter(|_| !self.is_by_label())?;
+        Some(self.last_success.unwrap_or(self.created_at) + deadline)
     }
 
     pub(crate) fn deadline_ms(&self) -> Option<u64> {
@@ -209,7 +273,9 @@ impl Schedule {
 
     /// Adds the jitter to a slot. It is a hash, so that it is the same after a restart.
     pub(crate) fn due_at(&self, slot: u64) -> u64 {
-        let Some(jitter @ 1..) = period_ms(&self.spec.jitter) else { return slot };
+        // Each member of a schedule by label has a delay of its own.
+        let jitter = period_ms(&self.spec.jitter).filter(|_| !self.is_by_label());
+        let Some(jitter @ 1..) = jitter else { return slot };
         let bytes = self.name.bytes().chain(slot.to_le_bytes());
         let fnv = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
         slot + (bytes.fold(0xcbf2_9ce4_8422_2325, fnv) >> 16) % jitter

@@ -2,6 +2,7 @@
 use crate::{
     cron_dialect::CronDialect,
     fleet::{Fleet, TaskNumbers},
+    member::MemberHold,
     record::{Record, SlotOutcome},
     refusal::Refusal,
     schedule::{Overlap, Schedule, ScheduleSpec},
@@ -27,14 +28,22 @@ impl Fleet {
         Err(Refusal::conflict("too-many-schedules", message, hint))
     }
 
+    /// Returns the schedule with this name, whether it has a cluster or labels.
+    pub fn schedule(&self, name: &str) -> Option<&Schedule> {
+        self.schedules.get(name).or_else(|| self.label_schedules.get(name))
+    }
+
     /// Returns a schedule in the caller's scope.
     ///
     /// # Errors
     /// There is none.
     pub fn schedule_for(&self, caller: &Token, name: &str) -> Result<&Schedule, Refusal> {
-        let found = self.schedules.get(name);
-        found
-            .filter(|schedule| self.cluster_for(caller, &schedule.spec.cluster).is_ok())
+        let is_visible = |schedule: &&Schedule| match &schedule.author {
+            Some(author) => caller.covers_labels(&author.labels),
+            None => self.cluster_for(caller, &schedule.spec.cluster).is_ok(),
+        };
+        self.schedule(name)
+            .filter(is_visible)
             .ok_or_else(|| Refusal::not_found("unknown-schedule", name, "quorate schedule list"))
     }
 
@@ -55,14 +64,26 @@ impl Fleet {
         (spec, needs, roles): (ScheduleSpec, Needs, Option<CommandRoles>),
         now: u64,
     ) -> Result<Record, Refusal> {
+        caller.check_command(&spec.request.command)?;
+        let cluster = self.cluster_for(caller, &spec.cluster)?;
+        caller.check_may_schedule(&spec.request.stored_weakenings(&cluster.spec, needs))?;
+        let saved = self.new_schedule(caller, name, (spec, needs, roles), now)?;
+        Ok(Record::ScheduleSaved(Box::new(saved)))
+    }
+
+    /// Returns the schedule to save, after the checks that do not depend on a cluster's settings.
+    pub(crate) fn new_schedule(
+        &self,
+        caller: &Token,
+        name: &str,
+        (spec, needs, roles): (ScheduleSpec, Needs, Option<CommandRoles>),
+        now: u64,
+    ) -> Result<Schedule, Refusal> {
         check_name(name)?;
         let dialect = self.cron_dialect_for(name, &spec.cron);
         spec.validate(dialect, now)?;
         spec.request.check_size()?;
-        caller.check_command(&spec.request.command)?;
-        let cluster = self.cluster_for(caller, &spec.cluster)?;
-        caller.check_may_schedule(&spec.request.stored_weakenings(&cluster.spec, needs))?;
-        let old = self.schedules.get(name);
+        let old = self.schedule(name);
         if let Some(old) = old {
             caller.check_command(&old.spec.request.command)?;
             // Otherwise one cluster's successes would hide that the other is overdue.
@@ -89,7 +110,7 @@ impl Fleet {
             |old: &Schedule| spec == ScheduleSpec { paused: spec.paused, ..old.spec.clone() };
         let is_by_admin =
             caller.role == Role::Admin || old.is_some_and(|old| old.is_by_admin && is_same(old));
-        Ok(Record::ScheduleSaved(Box::new(Schedule {
+        Ok(Schedule {
             name: name.into(),
             spec,
             dialect,
@@ -97,6 +118,8 @@ impl Fleet {
             roles,
             by: caller.name.clone(),
             is_by_admin,
+            author: None,
+            member: None,
             version: self.next_version(),
             created_at: old.map_or(now, |old| old.created_at),
             handled_until,
@@ -108,7 +131,7 @@ impl Fleet {
             is_overdue: old.is_some_and(|old| old.is_overdue),
             slot_counts: old.map(|old| old.slot_counts.clone()).unwrap_or_default(),
             next_slot: None,
-        })))
+        })
     }
 
     /// Creates a task of a schedule now. No slot moves.
@@ -117,7 +140,19 @@ impl Fleet {
     /// The caller may not run it, or one of its tasks already waits.
     pub fn run_schedule(&self, caller: &Token, name: &str, now: u64) -> Result<Task, Refusal> {
         let schedule = self.schedule_for(caller, name)?;
+        self.manual_task(caller, schedule, self.task_numbers().next(now), now)
+    }
+
+    pub(crate) fn manual_task(
+        &self,
+        caller: &Token,
+        schedule: &Schedule,
+        number: u64,
+        now: u64,
+    ) -> Result<Task, Refusal> {
+        let name = &schedule.name;
         caller.check_command(&schedule.spec.request.command)?;
+        schedule.check_is_not_held()?;
         if let Some(task) = self.tasks_of_schedule(schedule).find(|task| has_not_begun(task)) {
             let message = format!("task {} of schedule {name} is already waiting", task.id);
             return Err(Refusal::conflict(
@@ -126,7 +161,7 @@ impl Fleet {
                 "see why with `quorate queue`",
             ));
         }
-        let task = scheduled_task(schedule, self.task_numbers().next(now), now);
+        let task = scheduled_task(schedule, number, now);
         let cluster = self.cluster_for(caller, &task.cluster)?;
         let approval = caller.approval_for(task.weakenings(cluster));
         let mut task = Task { by: caller.name.clone(), scheduled_by: None, ..task };
@@ -165,6 +200,12 @@ impl Fleet {
     ) {
         let is_due = |slot: &u64| schedule.due_at(*slot) <= now;
         let Some(first) = schedule.next_slot.filter(is_due) else { return };
+        // The check takes a moment, and must not cost a new cluster its first run.
+        if schedule.member.as_ref().is_some_and(|own| own.hold == Some(MemberHold::Unchecked))
+            && self.clusters.get(&schedule.spec.cluster).is_some_and(|own| own.life.is_ready())
+        {
+            return;
+        }
         let Some(timing) = schedule.timing() else { return };
         let record = |first, last, count, outcome| Record::Slots {
             schedule: schedule.name.clone(),
@@ -205,6 +246,9 @@ impl Fleet {
             || !self.clusters.get(&spec.cluster)?.life.is_ready()
         {
             return Some(SlotOutcome::Suspended);
+        }
+        if schedule.is_held() {
+            return Some(SlotOutcome::Held);
         }
         if now - due > schedule.grace_ms() || due <= schedule.unknown_until {
             return Some(SlotOutcome::Missed);

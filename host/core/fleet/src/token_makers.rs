@@ -62,6 +62,17 @@ impl Fleet {
         token.is_valid(now) && self.outranked_maker(token, now).is_none()
     }
 
+    /// Returns `true` if the token or the person of this name still has these rights.
+    pub(crate) fn still_has_rights(&self, rights: &Token, now: u64) -> bool {
+        if self.people.known.contains_key(&rights.name) {
+            return !self.outranks_groups(rights, &rights.name);
+        }
+        let token = rights.name.rsplit('/').next().and_then(|name| self.tokens.get(name));
+        token.is_some_and(|own| {
+            own.to_caller().name == rights.name && self.is_usable(own, now) && own.covers(rights)
+        })
+    }
+
     /// Returns the unexpired tokens that belong to a person, or that the person has made.
     pub fn tokens_of<'a>(&'a self, name: &'a str, now: u64) -> impl Iterator<Item = &'a Token> {
         self.tokens.values().filter(move |token| {

@@ -78,7 +78,7 @@ impl Fleet {
         names: impl Fn(&'a str) -> BTreeSet<&'a str>,
     ) -> BTreeMap<&'a str, TokenWork<'a>> {
         let mut work = BTreeMap::<&str, TokenWork<'_>>::new();
-        for schedule in self.schedules.values() {
+        for schedule in self.saved_schedules() {
             for name in names(&schedule.by) {
                 work.entry(name).or_default().schedules.push(schedule);
             }

@@ -41,6 +41,9 @@ pub struct Cluster {
     pub suspension: Option<Suspension>,
     #[schemars(skip_serializing_if = "crate::is_default")]
     pub check_alarms: Vec<CheckAlarm>,
+    /// Only in the answer to a change: the schedules that have ended with a label.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ended_schedules: Vec<String>,
 }
 
 /// A check that has reported findings, and has not passed since.

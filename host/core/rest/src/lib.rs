@@ -50,7 +50,7 @@ pub use runbooks::{
     NewRunbook, Runbook, RunbookApproval, RunbookCluster, RunbookContinuation, RunbookStep,
     Runbooks,
 };
-pub use schedules::{SavedDefinition, Schedule, Slot};
+pub use schedules::{SavedDefinition, Schedule, ScheduleMember, Slot};
 pub use servers::{Pool, Server, Servers};
 pub use stored_backups::{StoredBackup, StoredBackups};
 pub use tasks::{

@@ -37,6 +37,30 @@ pub struct Schedule {
     pub last_success: Option<Timestamp>,
     pub overdue_from: Option<Timestamp>,
     pub overdue: bool,
+    /// The clusters of a schedule by label, whose other keys give the worst of their states.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub members: Option<Vec<ScheduleMember>>,
+    /// The schedule by label of which this is one cluster's part.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub member_of: Option<String>,
+    /// Why this part does not run as it was saved, and the remedy.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub alarm: Option<String>,
+}
+
+/// One cluster of a schedule by label.
+#[derive(Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct ScheduleMember {
+    /// `SCHEDULE@CLUSTER`, the name under which it is a schedule of its own.
+    pub name: String,
+    pub cluster: String,
+    pub overdue: bool,
+    #[schemars(extend("enum" = TASK_RESULTS))]
+    pub last_result: Option<String>,
+    /// Why it does not run as it was saved, and the remedy.
+    pub alarm: Option<String>,
 }
 
 /// A [`ScheduleSpec`] in an answer. That type would refuse the keys and words of a newer server.

@@ -22,7 +22,9 @@ use crate::{
         upload_arguments,
     },
 };
-use quorate_contract::{ArgumentRole, Impact, Manifest, PlanContext, PlanDocument, Stage};
+use quorate_contract::{
+    ArgumentRole, CommandRole, Impact, Manifest, PlanContext, PlanDocument, Stage,
+};
 use quorate_nodetool::NodetoolCall;
 use quorate_ports::{CommandHost, JobId};
 use quorate_spec::{CommandRoles, Consequence, ExecutionSite, Spec, takes_tables};
@@ -62,6 +64,8 @@ pub(crate) struct LaunchRequest {
     pub(crate) checks: JobChecks,
     /// The job is only checked, so another job's lease does not refuse it.
     pub(crate) is_dry_run: bool,
+    /// The client allows a backup, but not its purge.
+    keeps_backups: bool,
 }
 
 impl LaunchRequest {
@@ -100,6 +104,7 @@ impl LaunchRequest {
             stages: Vec::new(),
             checks: JobChecks::default(),
             is_dry_run: false,
+            keeps_backups: caller.keeps_backups(),
             roles: CommandRoles::of(command.manifest()),
             command,
             cluster,
@@ -249,10 +254,15 @@ impl LaunchRequest {
         context: PlanContext,
     ) -> Result<PlanDocument, EngineError> {
         let context = PlanContext { arguments: self.arguments.clone(), ..context };
-        self.command
-            .plan(context)
-            .await
-            .map_err(|refusal| EngineError::plan_refused(self.command.manifest(), refusal))
+        let refused = |refusal| EngineError::plan_refused(self.command.manifest(), refusal);
+        let mut plan = self.command.plan(context).await.map_err(refused)?;
+        if self.keeps_backups
+            && self.roles.has(CommandRole::Backup)
+            && let Some(last) = plan.stages.iter().rposition(|stage| !stage.removes_backups)
+        {
+            plan.stages.truncate(last + 1);
+        }
+        Ok(plan)
     }
 
     pub(super) fn validate_stages(&self, plan: PlanDocument) -> Result<Vec<Stage>, EngineError> {

@@ -198,6 +198,11 @@ pub trait Client: Send + Sync {
         Err(refusal)
     }
 
+    /// Returns `true` if a backup must leave out its last stages that remove older backups.
+    fn keeps_backups(&self) -> bool {
+        false
+    }
+
     /// Checks the final plan of a job, before the job is created.
     ///
     /// # Errors

@@ -215,6 +215,14 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
         let mut saved =
             Cluster { name: name.clone(), spec: spec.clone(), ..old.cloned().unwrap_or_default() };
         let mut records = vec![Record::ClusterSaved { cluster: name.clone(), spec, version }];
+        let ended = fleet.members_ended_by(&saved);
+        let ended_schedules = Vec::from_iter(ended.iter().map(|member| member.name.clone()));
+        for schedule in ended_schedules.clone() {
+            records.push(Record::ScheduleRemoved { schedule, cluster: name.clone() });
+        }
+        if !ended.is_empty() {
+            records.extend(fleet.backup_unscheduled_records(&ended, &[]));
+        }
         if is_new_ring {
             check_is_idle(fleet, &name)?;
         }
@@ -234,10 +242,8 @@ pub(super) async fn put(call: Call) -> Result<Reply, Problem> {
             records.push(Record::RingSeen { cluster: name, cassandra_name, nodes });
         }
         let status = if old.is_some() { StatusCode::OK } else { StatusCode::CREATED };
-        Ok((
-            records,
-            Reply::json(&cluster_json(&saved)).status(status).header("etag", etag(version)),
-        ))
+        let answer = rest::Cluster { ended_schedules, ..cluster_json(&saved) };
+        Ok((records, Reply::json(&answer).status(status).header("etag", etag(version))))
     })
     .await
 }

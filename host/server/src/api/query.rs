@@ -118,7 +118,10 @@ impl Query {
     }
 
     /// Writes a `rest::Page` by hand, so that cached items are not parsed again.
-    fn page_of_texts(&self, items: impl Iterator<Item = (String, impl AsRef<str>)>) -> Reply {
+    pub(super) fn page_of_texts(
+        &self,
+        items: impl Iterator<Item = (String, impl AsRef<str>)>,
+    ) -> Reply {
         let mut items: Vec<_> = items.take(self.limit() + 1).collect();
         let has_more = items.len() > self.limit();
         items.truncate(self.limit());
@@ -154,7 +157,7 @@ impl Query {
         }))
     }
 
-    fn after_name<'a, T: 'a>(
+    pub(super) fn after_name<'a, T: 'a>(
         &self,
         all: impl Iterator<Item = (&'a String, &'a T)>,
     ) -> impl Iterator<Item = (&'a String, &'a T)> {

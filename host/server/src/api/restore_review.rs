@@ -2,7 +2,7 @@
 use super::{call::Call, route::Route};
 use crate::{
     http::reply::Reply,
-    json::{findings::join_token_json, schedule_json, task_json, token_json},
+    json::{findings::join_token_json, schedule_in, task_json, token_json},
     problem::Problem,
 };
 use quorate_fleet::{Fleet, Refusal, Token};
@@ -38,14 +38,14 @@ pub(super) async fn get(call: Call) -> Result<Reply, Problem> {
     }
     let fleet = state.fleet();
     let join_tokens = fleet.check_ins.tokens.values().filter(|token| now < token.expires_at);
-    let schedules = fleet.schedules.values().filter(|schedule| !schedule.spec.paused);
+    let schedules = fleet.saved_schedules().filter(|schedule| !schedule.spec.paused);
     Ok(Reply::json(&RestoreReview {
         suspended: true,
         copied: Some(Timestamp::new(restore.copied_at)),
         restored: Some(Timestamp::new(restore.restored_at)),
         tokens: fleet.tokens.values().filter(|token| token.is_valid(now)).map(token_json).collect(),
         join_tokens: join_tokens.map(join_token_json).collect(),
-        schedules: schedules.map(schedule_json).collect(),
+        schedules: schedules.map(|schedule| schedule_in(&fleet, schedule)).collect(),
         tasks,
     }))
 }

@@ -257,6 +257,8 @@ pub(super) const ROUTES: &[Route] = &[
         .query(&[LIMIT, CURSOR]),
     api!(POST "/schedules/{schedule}/run", Operator, schedules::run, Accepted(schema::<Tasks>),
         "Queue a schedule's command now"),
+    api!(POST "/schedules/{schedule}/consent", Operator, schedules::consent, Nothing,
+        "Let a schedule by label do all its work on one cluster; name it as SCHEDULE@CLUSTER"),
 
     api!(GET "/runbooks", Viewer, runbooks::list, Json(schema::<Runbooks>),
         "List the unfinished runbooks, and the latest ten"),

@@ -2,7 +2,7 @@
 use super::{call::Call, token_admin::revocation};
 use crate::{
     http::reply::Reply,
-    json::{schedule_json, task_json},
+    json::{schedule_in, task_json},
     problem::Problem,
 };
 use hyper::StatusCode;
@@ -19,7 +19,7 @@ fn answer(
     let changed = fleet.tasks_after(pause.unwrap_or_default(), now);
     let schedules = work.schedules.into_iter().cloned().map(|mut schedule| {
         schedule.spec.paused |= pause.is_some();
-        schedule_json(&schedule)
+        schedule_in(fleet, &schedule)
     });
     let tasks = work.tasks.into_iter().map(|task| changed.get(&task.id).unwrap_or(task));
     let tasks = tasks.map(|task| task_json(task, None, now)).collect();

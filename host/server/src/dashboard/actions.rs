@@ -210,7 +210,12 @@ async fn control_schedule(it: &Submission<'_>, name: &str, verb: &str) -> Result
     match verb {
         "run" => {
             let request = api_request("POST", &["schedules", name, "run"], "");
-            Ok(go_to_task(&it.ask(request, &Object {}).await?))
+            let queued: Tasks = it.ask(request, &Object {}).await?;
+            Ok(if queued.tasks.len() > 1 { go_to(&["queues"]) } else { go_to_task(&queued) })
+        }
+        "consent" => {
+            it.call(api_request("POST", &["schedules", name, verb], ""), &Object {}).await?;
+            Ok(done(format!("Schedule {name} has your consent.")))
         }
         "pause" | "resume" => {
             let spec = ScheduleSpec { paused: verb == "pause", ..schedule.spec.clone() };

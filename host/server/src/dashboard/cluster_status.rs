@@ -213,6 +213,7 @@ impl<'a> ClusterStatus<'a> {
             (has_task(|it| it.phase == Phase::Blocked), Condition::NeedsDecision),
             (ring_error.is_some(), Condition::CannotCheck),
             (schedules.iter().any(|schedule| schedule.is_overdue), Condition::Overdue),
+            (schedules.iter().any(|own| own.alarm().is_some()), Condition::NeedsDecision),
             (!cluster.repair_alarm.overdue.is_empty(), Condition::Overdue),
             (cluster.is_backup_overdue || cluster.is_drill_overdue, Condition::Overdue),
             (!cluster.check_alarms.is_empty() || open_findings > 0, Condition::Findings),

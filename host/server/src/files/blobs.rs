@@ -78,7 +78,7 @@ pub(crate) fn resolve(blobs: &Path, blob: &BlobReference<'_>) -> Result<(PathBuf
 
 /// Returns the digests of the blobs that unfinished tasks and schedules name.
 pub(crate) fn wanted(fleet: &Fleet) -> Vec<String> {
-    let scheduled = fleet.schedules.values().map(|schedule| &schedule.spec.request);
+    let scheduled = fleet.saved_schedules().map(|schedule| &schedule.spec.request);
     let requests = fleet.tasks.values().map(|task| &task.request).chain(scheduled);
     requests.flat_map(references).map(|blob| blob.digest.to_owned()).collect()
 }

@@ -183,6 +183,7 @@ fn slots(schedule: &str, (first, last): (u64, u64), count: u32, outcome: &SlotOu
             (Audience::Log, format!("skipped {which}: the cluster is suspended"))
         }
         SlotOutcome::Paused => (Audience::Stream, format!("skipped {which}: it is paused")),
+        SlotOutcome::Held => (Audience::Log, format!("skipped {which}: it has an alarm")),
     };
     event("slot", audience, format!("schedule {schedule} {what}"), details)
 }
@@ -301,6 +302,7 @@ impl Event {
                 let text = format!("schedule {name} is saved{paused}: '{cron}' {line}");
                 event("schedule-saved", Log, text, json!({ "schedule": name }))
             }
+            Record::Member(record) => from_parts(super::member_events::parts(record)),
             Record::ScheduleRemoved { schedule, .. } => {
                 let text = format!("schedule {schedule} is removed");
                 event("schedule-removed", Log, text, json!({ "schedule": schedule }))

@@ -33,6 +33,7 @@ pub(crate) struct ServerClient {
     on_message: Box<dyn Fn(&str) + Send + Sync>,
     observer: Option<JobObserver>,
     plan_check: Option<PlanCheck>,
+    keeps_backups: bool,
 }
 
 pub(crate) fn ring_of(cluster: &Cluster) -> Option<KnownRing> {
@@ -70,6 +71,7 @@ impl ServerClient {
             on_message: Box::new(|_| {}),
             observer: None,
             plan_check: None,
+            keeps_backups: false,
         })
     }
 
@@ -116,6 +118,11 @@ impl ServerClient {
 
     pub(crate) fn with_plan_check(self, check: PlanCheck) -> Self {
         Self { plan_check: Some(check), ..self }
+    }
+
+    /// With `true`, a backup runs without its purge.
+    pub(crate) fn keeping_backups(self, keeps_backups: bool) -> Self {
+        Self { keeps_backups, ..self }
     }
 
     pub(crate) fn settings(&self) -> &ClusterSpec {
@@ -252,6 +259,10 @@ impl Client for ServerClient {
     /// Requests are strict, so this is not asked. If it were, nobody could answer.
     fn confirm_outage<'a>(&'a self, _warnings: &'a [String]) -> BoxFuture<'a, bool> {
         Box::pin(std::future::ready(false))
+    }
+
+    fn keeps_backups(&self) -> bool {
+        self.keeps_backups
     }
 
     fn check_plan(&self, command: &Manifest, job: &JobDefinition) -> Result<(), EngineError> {

@@ -12,7 +12,7 @@ use quorate_fleet::{
 };
 use quorate_journal::JobDefinition;
 use quorate_schedule::Strategy;
-use quorate_spec::{ArgumentValue, ClusterSpec, CommandRoles, Spec};
+use quorate_spec::{ArgumentValue, ClusterSpec, CommandRoles, Consequence, Spec};
 use quorate_store::sha256_hex;
 use quorate_views::PlanView;
 use serde_json::json;
@@ -195,13 +195,24 @@ pub(crate) async fn check(
     cluster: &Cluster,
     request: &TaskRequest,
 ) -> Result<Needs, Problem> {
+    Ok(check_and_class(state, caller, (cluster, request), false).await?.0)
+}
+
+/// Like [`check`], and also returns the request's class. `keeps_backups` leaves out a purge.
+pub(crate) async fn check_and_class(
+    state: &Arc<State>,
+    caller: &Token,
+    (cluster, request): (&Cluster, &TaskRequest),
+    keeps_backups: bool,
+) -> Result<(Needs, Consequence), Problem> {
     let spec = build(state, Some(caller), cluster, request).await?;
     let command = manifest(state, request).await?;
     if cluster.life.creation.is_some() && command.cluster_change == Some(ClusterChange::Delete) {
         // The cluster has no seeds. The server looks for running nodes when the task begins.
-        return Ok(Needs::default());
+        return Ok((Needs::default(), Consequence::Irreversible));
     }
-    let session = ServerClient::for_checks(state, &caller.name, cluster)?.into_session();
+    let client = ServerClient::for_checks(state, &caller.name, cluster)?;
+    let session = client.keeping_backups(keeps_backups).into_session();
     let checked = session.check_request(spec).await.map_err(Problem::rejected)?;
     if let Some(gate) = checked.changed_gate.filter(|_| caller.role != Role::Admin) {
         let message = format!("only an admin may change the command's own health check to {gate}");
@@ -209,14 +220,15 @@ pub(crate) async fn check(
         return Err(Refusal::forbidden("admin-needed", message, hint).into());
     }
     let roles = CommandRoles::of(&command);
-    Ok(Needs {
+    let needs = Needs {
         is_disruptive: checked.needs_lease,
         affects_clients: checked.affects_clients,
         declares_roles: roles.is_declared,
         only_reads: roles.has(CommandRole::OnlyReads),
-        is_irreversible: checked.consequence == quorate_spec::Consequence::Irreversible,
+        is_irreversible: checked.consequence == Consequence::Irreversible,
         kind: quorate_fleet::WorkKind::of(&roles),
-    })
+    };
+    Ok((needs, checked.consequence))
 }
 
 /// Returns the manifest of a request's command.

@@ -255,12 +255,14 @@ impl Attempt {
             shared.log(&format!("task {id}: {line}"));
             shared.live.watchers().publish(&id, || LiveEvent::Message(line.into()));
         });
-        Ok((client.with_plan_check(self.plan_check(&cluster)).into_session(), cluster))
+        let lacks_consent = state.fleet().lacks_consent(task);
+        let client = client.with_plan_check(self.plan_check(&cluster, lacks_consent));
+        Ok((client.keeping_backups(lacks_consent).into_session(), cluster))
     }
 
     /// Refuses a plan with risks that the task does not list. Only the plan for the present ring
     /// shows them all, and the plugin may have been updated since the request.
-    fn plan_check(&self, cluster: &Cluster) -> PlanCheck {
+    fn plan_check(&self, cluster: &Cluster, lacks_consent: bool) -> PlanCheck {
         let (task, saved, found) =
             (self.task.clone(), cluster.spec.clone(), self.new_risks.clone());
         let known = task.weakenings(cluster).into_iter().collect();
@@ -268,6 +270,15 @@ impl Attempt {
         let template = template.and_then(|name| self.state.fleet().templates.get(name).cloned());
         Box::new(move |command, job| {
             cluster_changes::check_plan(&task, template.as_ref(), job)?;
+            let class = job.consequence();
+            if let Some(name) = &task.schedule
+                && lacks_consent
+                && class.needs_consent()
+            {
+                let text = format!("this job {}, and has no consent on this cluster", class.text());
+                let hint = format!("for later jobs, run `quorate schedule consent {name}`");
+                return Err(EngineError::usage(text).hint(hint));
+            }
             let mut risks = specs::planned_risks(&saved, &task.request, job);
             risks.extend(task.request.declared_risks(command));
             if risks.is_subset(&known) {

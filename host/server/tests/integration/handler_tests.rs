@@ -13,6 +13,7 @@ mod conventions;
 mod forms;
 mod identity_provider;
 mod jobs;
+mod label_schedules;
 mod limits;
 mod local_files;
 mod logins;

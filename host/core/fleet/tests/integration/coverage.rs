@@ -78,7 +78,10 @@ fn schedule_with_rack_or_except_is_no_complete_backup() {
         let mut fleet = fleet_of(&["a"]);
         let saved = fleet.save_schedule(&admin(), "nightly", (spec, LIGHT, None), START).unwrap();
         fleet.apply(&saved, START);
-        assert_eq!(fleet.backup_unscheduled_record("nightly", None).is_some(), is_complete);
+        assert_eq!(
+            fleet.backup_unscheduled_records(&fleet.parts_of("nightly"), &[]).len(),
+            is_complete.into()
+        );
     }
 }
 
@@ -94,7 +97,7 @@ fn reports_the_end_of_the_last_backup_schedule() {
         );
     };
     let reports = |fleet: &Fleet, name, new: &str| {
-        fleet.backup_unscheduled_record(name, fleet.schedules.get(new)).is_some()
+        !fleet.backup_unscheduled_records(&fleet.parts_of(name), &fleet.parts_of(new)).is_empty()
     };
     save(&mut fleet, "nightly", &[]);
     save(&mut fleet, "partial", &["n1"]);

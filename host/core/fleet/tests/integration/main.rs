@@ -16,6 +16,7 @@ mod healing_limits;
 mod healing_rules;
 mod healing_world;
 mod health;
+mod label_schedules;
 mod lifecycle;
 mod logins;
 mod long_waits;

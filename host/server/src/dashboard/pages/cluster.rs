@@ -1,7 +1,13 @@
 //! The page of one cluster.
 use super::{
-    cluster_coverage, cluster_nodes, cluster_parts::tabs, findings::findings_notice, node_table,
-    queues::suspension_notice, reports, schedules::schedule_table, task_table::task_table,
+    cluster_coverage, cluster_nodes,
+    cluster_parts::tabs,
+    findings::findings_notice,
+    node_table,
+    queues::suspension_notice,
+    reports,
+    schedules::{alarm_notice, schedule_table},
+    task_table::task_table,
 };
 use crate::{
     dashboard::{
@@ -90,7 +96,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 "schedules",
                 "Schedules",
                 html! { a href={ "/schedules" (own) } { "Calendar" } },
-                schedule_table(&status.schedules, now),
+                schedule_table(&fleet, &status.schedules, now),
             ))
         }
         @if let Some(coverage) = state.live.coverage(name) {
@@ -115,6 +121,7 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
             (notice(Tone::Warn, html! { b { "A saved setting is wrong: " } (sentence(error)) }))
         }
         (cluster_coverage::notices(status.cluster))
+        @for schedule in &status.schedules { (alarm_notice(context, schedule)) }
         (reports::check_notices(status.cluster))
         (super::lifecycle::state_notice(status.cluster))
         (suspension_notice(context, status.cluster))

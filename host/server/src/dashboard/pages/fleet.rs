@@ -259,6 +259,9 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
         }
         @if !waiting.is_empty() { div { (waiting.len()) " queued" } }
         @if overdue > 0 { div { (counted(overdue, "schedule")) " overdue" } }
+        @if status.schedules.iter().any(|own| own.alarm().is_some()) {
+            div { "a schedule has an alarm" }
+        }
         @if !repairs.overdue.is_empty() { div { "repair overdue" } }
         @else if !repairs.due.is_empty() { div { "repair due" } }
         @if status.cluster.is_backup_overdue { div { "backup overdue" } }

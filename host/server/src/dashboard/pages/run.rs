@@ -42,15 +42,22 @@ pub(super) async fn runnable_command(
     cluster: &str,
     name: &str,
 ) -> Result<(Cluster, Manifest), Problem> {
+    let command = allowed_command(context, name).await?;
+    Ok((context.state.fleet().cluster_for(&context.rights, cluster)?.clone(), command))
+}
+
+/// Returns a command, if the user may run it.
+pub(super) async fn allowed_command(
+    context: &PageContext,
+    name: &str,
+) -> Result<Manifest, Problem> {
     let command = commands(context).await?.into_iter().find(|command| command.name == name);
     if !context.may_run(name) {
         let (text, hint) =
             ("your token may not use this command", "ask an admin for another token");
         return Err(Refusal::forbidden("command-not-allowed", text, hint).into());
     }
-    let command =
-        command.ok_or_else(|| Refusal::not_found("unknown-command", name, "quorate --help"))?;
-    Ok((context.state.fleet().cluster_for(&context.rights, cluster)?.clone(), command))
+    Ok(command.ok_or_else(|| Refusal::not_found("unknown-command", name, "quorate --help"))?)
 }
 
 pub(super) async fn render(context: &PageContext) -> Result<Page, Problem> {

@@ -1,18 +1,22 @@
 //! The form that changes a schedule's times and its request.
-use super::run::runnable_command;
+use super::{
+    run::{allowed_command, runnable_command},
+    schedules::clusters_of,
+};
 use crate::{
     dashboard::{
         command_form::{edit_request, read_consent, render_fields, shown_values},
         fields::{Fields, path},
         page::{Page, PageContext},
-        widgets::{Input, cluster_link},
+        widgets::Input,
     },
     problem::Problem,
 };
 use hyper::StatusCode;
 use maud::{Markup, html};
-use quorate_fleet::{Overlap, Refusal, Schedule, ScheduleSpec};
-use quorate_spec::is_production;
+use quorate_contract::Manifest;
+use quorate_fleet::{Cluster, Overlap, Refusal, Schedule, ScheduleSpec};
+use quorate_spec::{ClusterSpec, is_production};
 use serde_json::json;
 
 fn time_fields(spec: &ScheduleSpec) -> Markup {
@@ -40,12 +44,27 @@ fn time_fields(spec: &ScheduleSpec) -> Markup {
     }
 }
 
+/// Returns the cluster and the command of the form. A cluster without saved values stands for all
+/// clusters of a schedule by label.
+async fn subject(
+    context: &PageContext,
+    schedule: &Schedule,
+) -> Result<(Cluster, Manifest), Problem> {
+    schedule.check_is_no_member()?;
+    let ScheduleSpec { cluster: name, request, .. } = &schedule.spec;
+    let Some(labels) = schedule.spec.labels() else {
+        return runnable_command(context, name, &request.command).await;
+    };
+    let spec = ClusterSpec { labels, ..ClusterSpec::default() };
+    let cluster = Cluster { name: name.clone(), spec, ..Cluster::default() };
+    Ok((cluster, allowed_command(context, &request.command).await?))
+}
+
 pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Problem> {
     let schedule = { context.state.fleet().schedule_for(&context.rights, name).cloned() }?;
     let (spec, own) = (&schedule.spec, path(&["schedules", name]));
     let context = &context.on(&spec.cluster);
-    let (cluster, mut command) =
-        runnable_command(context, &spec.cluster, &spec.request.command).await?;
+    let (cluster, mut command) = subject(context, &schedule).await?;
     for argument in &mut command.arguments {
         argument.default = argument.scheduled_default.take().or(argument.default.take());
     }
@@ -63,7 +82,7 @@ pub(super) async fn render(context: &PageContext, name: &str) -> Result<Page, Pr
                 p.crumbs { a href="/schedules" { "Schedules" } " / " a href=(own) { (name) } " /" }
                 h1 { "Edit " (name) }
                 p.muted {
-                    code.line { (schedule.command_line()) } " on " (cluster_link(&spec.cluster))
+                    code.line { (schedule.command_line()) } " on " (clusters_of(&schedule))
                 }
             }
         }
@@ -100,7 +119,7 @@ pub(in crate::dashboard) async fn read_form(
 ) -> Result<ScheduleSpec, Problem> {
     let old = &schedule.spec;
     let context = &context.on(&old.cluster);
-    let (cluster, command) = runnable_command(context, &old.cluster, &old.request.command).await?;
+    let (cluster, command) = subject(context, schedule).await?;
     if form.number("version") != Some(schedule.version) {
         let text = format!("{} has changed this schedule since you opened it", schedule.by);
         let hint = "nothing was saved; reload the page, and make your change again";

@@ -8,7 +8,8 @@ use crate::{
         fields::{path, query_string},
         page::{Page, PageContext},
         widgets::{
-            Action, Badge, Tone, card, cluster_link, empty, notice, paginate, relative, table, time,
+            Action, Badge, Tone, card, cluster_link, empty, labels, notice, paginate, relative,
+            sentence, table, time,
         },
     },
     json::Event,
@@ -16,7 +17,7 @@ use crate::{
     store::TaskFilter,
 };
 use maud::{Markup, html};
-use quorate_fleet::Schedule;
+use quorate_fleet::{Fleet, Schedule, TaskResult};
 use quorate_views::counted;
 
 const ROWS_PER_PAGE: usize = 25;
@@ -24,8 +25,13 @@ const ROWS_PER_PAGE: usize = 25;
 /// The number of a schedule's past jobs and slots on its page.
 const RECENT: usize = 10;
 
-fn badge(schedule: &Schedule) -> Badge {
+fn has_alarm(fleet: &Fleet, schedule: &Schedule) -> bool {
+    fleet.parts_of(&schedule.name).iter().any(|part| part.alarm().is_some())
+}
+
+fn badge(fleet: &Fleet, schedule: &Schedule) -> Badge {
     match (schedule.is_overdue, schedule.spec.paused) {
+        (false, false) if has_alarm(fleet, schedule) => Badge(Tone::Warn, "needs a decision"),
         (true, true) => Badge(Tone::Warn, "overdue, paused"),
         (true, false) => Badge(Tone::Warn, "overdue"),
         (false, true) => Badge(Tone::Pause, "paused"),
@@ -34,7 +40,40 @@ fn badge(schedule: &Schedule) -> Badge {
 }
 
 fn next_run(schedule: &Schedule) -> Option<u64> {
-    schedule.next_run().filter(|_| !schedule.spec.paused)
+    schedule.next_run().filter(|_| !schedule.spec.paused && !schedule.is_held())
+}
+
+/// Renders a schedule's cluster, or its labels.
+pub(super) fn clusters_of(schedule: &Schedule) -> Markup {
+    schedule.spec.labels().map_or_else(|| cluster_link(&schedule.spec.cluster), |all| labels(&all))
+}
+
+/// Says why a member of a schedule by label does not run as it was saved; nothing if it does.
+pub(super) fn alarm_notice(context: &PageContext, schedule: &Schedule) -> Markup {
+    let Some((member, text)) = schedule.member.as_ref().zip(schedule.alarm()) else {
+        return html! {};
+    };
+    let (line, target) = (schedule.command_line(), path(&["schedules", &schedule.name, "consent"]));
+    let consent = Action::new(format!("consent-{}", member.of), "Consent", target)
+        .confirmed(format!("`{line}` will run on {} at each due time.", schedule.spec.cluster));
+    let may_consent = member.awaits_consent() && context.may_run(&schedule.spec.request.command);
+    notice(Tone::Warn, html! { p { (sentence(&text)) } @if may_consent { .buttons { (consent) } } })
+}
+
+/// Renders the members of a schedule by label, worst first.
+fn members(context: &PageContext, name: &str, now: u64) -> Markup {
+    let fleet = context.state.fleet();
+    let mut all = Vec::from_iter(fleet.members_of(name));
+    all.sort_by_cached_key(|own| {
+        let is_done = own.last_task.as_ref().is_none_or(|last| last.1 == TaskResult::Done);
+        (own.alarm().is_none(), !own.is_overdue, is_done)
+    });
+    let (shown, pager) = paginate(&all, ROWS_PER_PAGE, &context.query);
+    let body = match shown {
+        [] => empty("No cluster has these labels", "A cluster that gets them appears here."),
+        _ => html! { (schedule_table(&fleet, shown, now)) (pager) },
+    };
+    card("members", "Clusters", html! { span.muted { (counted(all.len(), "cluster")) } }, body)
 }
 
 /// Renders the times of a schedule in words, with its cron line and its zone below.
@@ -48,17 +87,21 @@ fn times(schedule: &Schedule) -> Markup {
     }
 }
 
-pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
+pub(super) fn schedule_table(fleet: &Fleet, schedules: &[&Schedule], now: u64) -> Markup {
     let rows = html! {
         @for schedule in schedules {
-            @let spec = &schedule.spec;
             tr id={ "schedule-" (schedule.name) } {
-                td { (badge(schedule)) }
+                td { (badge(fleet, schedule)) }
                 td.wide {
                     a.title href=(path(&["schedules", &schedule.name])) { (schedule.name) }
                     small { (short_line(&schedule.command_line())) }
                 }
-                td { (cluster_link(&spec.cluster)) }
+                td {
+                    (clusters_of(schedule))
+                    @if schedule.is_by_label() {
+                        small { (counted(fleet.members_of(&schedule.name).count(), "cluster")) }
+                    }
+                }
                 td.when {
                     (times(schedule))
                     @if schedule.cron_warning().is_some() { small { "differs from a crontab" } }
@@ -81,19 +124,18 @@ pub(super) fn schedule_table(schedules: &[&Schedule], now: u64) -> Markup {
 pub(super) fn render_list(context: &PageContext) -> Page {
     let (query, now) = (&context.query, context.state.now());
     let fleet = context.state.fleet();
-    let visible = |it: &&Schedule| fleet.cluster_for(&context.rights, &it.spec.cluster).is_ok();
     let (word, cluster) = (query.text("q").trim().to_lowercase(), query.trimmed("cluster"));
     let matches = |it: &&Schedule| {
         let texts = [&it.name, &it.spec.cluster, &it.spec.request.command];
-        cluster.is_none_or(|name| name == it.spec.cluster)
-            && texts.iter().any(|text| text.to_lowercase().contains(&word))
+        texts.iter().any(|text| text.to_lowercase().contains(&word))
     };
-    let mut found = Vec::from_iter(fleet.schedules.values().filter(visible).filter(matches));
-    found.sort_by_key(|schedule| (!schedule.is_overdue, schedule.spec.paused));
+    let listed = fleet.listed_schedules(&context.rights, cluster).into_iter().filter(matches);
+    let mut found = Vec::from_iter(listed.map(|schedule| fleet.with_state_of_members(schedule)));
+    found.sort_by_cached_key(|own| (!own.is_overdue, !has_alarm(&fleet, own), own.spec.paused));
     let overdue = found.iter().filter(|schedule| schedule.is_overdue).count();
     let (shown, pager) = paginate(&found, ROWS_PER_PAGE, query);
-    let (table, shown) =
-        (schedule_table(shown, now), Vec::from_iter(shown.iter().copied().cloned()));
+    let shown = Vec::from_iter(shown);
+    let table = schedule_table(&fleet, &shown, now);
     // The calendar is slow, and changes must not wait for it.
     drop(fleet);
     let body = html! {
@@ -126,7 +168,7 @@ pub(super) fn render_list(context: &PageContext) -> Page {
                 (empty("No schedules yet", "An operator adds one with “New schedule”."))
             } @else { (empty("No schedule matches", "Change the search.")) }
         }
-        @if !shown.is_empty() { (calendar::render(&Vec::from_iter(&shown), query, now)) }
+        @if !shown.is_empty() { (calendar::render(&shown, query, now)) }
     };
     Page::live("Schedules", "/schedules", body)
 }
@@ -138,16 +180,24 @@ fn actions(schedule: &Schedule) -> Markup {
     html! {
         @let question = format!("`{line}` will run on {}.", spec.cluster);
         (action("run", "Run now", "run").confirmed(question))
-        @if spec.paused { (action("next", "Resume", "resume").primary()) }
-        @else { (action("next", "Pause", "pause")) }
-        a.button #edit href=(path(&["schedules", name, "edit"])) { "Edit" }
-        (action("remove", "Remove", "remove").confirmed("Its past and queued jobs stay."))
+        @if schedule.member.is_none() {
+            @if spec.paused { (action("next", "Resume", "resume").primary()) }
+            @else { (action("next", "Pause", "pause")) }
+            a.button #edit href=(path(&["schedules", name, "edit"])) { "Edit" }
+            (action("remove", "Remove", "remove").confirmed("Its past and queued jobs stay."))
+        }
     }
 }
 
 pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page, Problem> {
     let (state, now) = (&context.state, context.state.now());
-    let schedule = { state.fleet().schedule_for(&context.rights, name).cloned() }?;
+    let (badge, parent, schedule) = {
+        let fleet = state.fleet();
+        let schedule = fleet.with_state_of_members(fleet.schedule_for(&context.rights, name)?);
+        let parent = schedule.member.as_ref().map(|member| member.of.clone());
+        let parent = parent.filter(|name| fleet.schedule_for(&context.rights, name).is_ok());
+        (badge(&fleet, &schedule), parent, schedule)
+    };
     let context = &context.on(&schedule.spec.cluster);
     let spec = &schedule.spec;
     // An earlier schedule of this name may have had another cluster.
@@ -166,10 +216,15 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
     let body = html! {
         .heading {
             div {
-                p.crumbs { a href="/schedules" { "Schedules" } " /" }
-                .title { h1 { (name) } (badge(&schedule)) }
+                p.crumbs {
+                    a href="/schedules" { "Schedules" } " /"
+                    @if let Some(parent) = &parent {
+                        " " a href=(path(&["schedules", parent])) { (parent) } " /"
+                    }
+                }
+                .title { h1 { (name) } (badge) }
                 p.muted {
-                    code.line { (schedule.command_line()) } " on " (cluster_link(&spec.cluster))
+                    code.line { (schedule.command_line()) } " on " (clusters_of(&schedule))
                     ", saved by " (schedule.by)
                 }
             }
@@ -178,6 +233,7 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
             }
         }
         #notices {
+            (alarm_notice(context, &schedule))
             @if let Some(warning) = schedule.cron_warning() {
                 (notice(Tone::Warn, html! { b { "Check the cron line: " } (warning) "." }))
             }
@@ -189,7 +245,8 @@ pub(super) async fn render_one(context: &PageContext, name: &str) -> Result<Page
             (fact("Overdue from", schedule.deadline_at().map(time)))
             (fact("Jitter", spec.jitter.as_ref().map(|jitter| html! { (jitter) })))
         }
-        (card("jobs", "Latest jobs", "", jobs))
+        @if schedule.is_by_label() { (members(context, name, now)) }
+        @else { (card("jobs", "Latest jobs", "", jobs)) }
         @if !slots.is_empty() {
             (card("slots", "Latest due times", "", html! {
                 ul.rows {

@@ -67,7 +67,7 @@ fn row(
 /// Renders the card. It also has the authors whose tokens are revoked.
 pub(super) fn render(fleet: &Fleet, work: &ActiveWork<'_>) -> Markup {
     let of_tasks = fleet.tasks.values().map(|task| task.scheduled_by.as_ref().unwrap_or(&task.by));
-    let all = fleet.schedules.values().map(|schedule| &schedule.by).chain(of_tasks);
+    let all = fleet.saved_schedules().map(|schedule| &schedule.by).chain(of_tasks);
     // A name with a colon stands for the server itself.
     let authors = BTreeSet::from_iter(all.filter(|by| !by.contains(':'))).into_iter().enumerate();
     let rows =

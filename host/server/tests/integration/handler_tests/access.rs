@@ -93,6 +93,8 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("PUT schedules/{schedule}", OperatorsInScope, 201),
     ("DELETE schedules/{schedule}", OperatorsInScope, 204),
     ("POST schedules/{schedule}/run", OperatorsInScope, 202),
+    // The schedule has no labels.
+    ("POST schedules/{schedule}/consent", OperatorsInScope, 409),
     ("GET findings", Viewers, 200),
     ("GET findings/{finding}", ViewersInScope, 200),
     ("POST findings/{finding}/decision", OperatorsInScope, 200),
