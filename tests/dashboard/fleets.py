@@ -102,7 +102,7 @@ def many_clusters(setup: Setup) -> Server:
     server = setup.server("--rate-limit", "5000")
     for index, cluster in enumerate(mock.clusters):
         settings = mock.settings(cluster, server.home) | {"via": "cql", "cql-direct": True}
-        body = {"settings": settings, "labels": {"env": ["prod", "test"][index % 2], "team": f"team-{index % 20}"}}
+        body = {"settings": settings, "labels": {"env": ["staging", "test"][index % 2], "team": f"team-{index % 20}"}}
         server.admin.request("PUT", f"clusters/{cluster.name}?check=false", body).expect(201)
 
     def are_up() -> bool:

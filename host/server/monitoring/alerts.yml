@@ -212,6 +212,14 @@ groups:
           summary: The last complete backup of {{ $labels.cluster }} is too old.
           description: Run `quorate schedule list -c {{ $labels.cluster }}`.
 
+      - alert: QuorateClusterForgotten
+        expr: quorate_cluster_forgotten == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has no {{ $labels.kind }} on record.
+          description: Run `quorate cluster show {{ $labels.cluster }}`.
+
       - alert: QuorateDrillOverdue
         expr: quorate_drill_overdue == 1
         for: 5m

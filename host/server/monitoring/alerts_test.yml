@@ -422,6 +422,21 @@ tests:
               summary: The last complete backup of prod is too old.
               description: Run `quorate schedule list -c prod`.
 
+  - name: QuorateClusterForgotten
+    interval: 1m
+    input_series:
+      - series: quorate_cluster_forgotten{cluster="prod",kind="backup"}
+        values: 0x10 1x80
+    alert_rule_test:
+      - {eval_time: 60m, alertname: QuorateClusterForgotten, exp_alerts: []}
+      - eval_time: 75m
+        alertname: QuorateClusterForgotten
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, kind: backup}
+            exp_annotations:
+              summary: Cluster prod has no backup on record.
+              description: Run `quorate cluster show prod`.
+
   - name: QuorateDrillOverdue
     interval: 1m
     input_series:

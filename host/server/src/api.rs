@@ -32,6 +32,7 @@ mod tasks;
 mod templates;
 mod token_admin;
 mod token_work;
+mod waivers;
 
 use crate::{
     http::{

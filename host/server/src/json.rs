@@ -1,6 +1,7 @@
 //! Builds the API's objects from the server's state.
 mod alarms;
 mod audience;
+mod duty_events;
 mod events;
 pub(crate) mod findings;
 mod healing_events;
@@ -19,7 +20,9 @@ pub(crate) use servers::servers_json;
 pub(crate) use tasks::{task_json, task_with_reason};
 
 use crate::{live::coverage_snapshot::CoverageSnapshot, state::State};
-use quorate_fleet::{CheckAlarm, Cluster, ClusterNode, Fleet, Schedule, Suspension, Token};
+use quorate_fleet::{
+    CheckAlarm, Cluster, ClusterNode, Duty, Fleet, Schedule, Suspension, Token, Waiver,
+};
 use quorate_rest as rest;
 use quorate_views::Timestamp;
 use serde_json::json;
@@ -56,6 +59,15 @@ pub(crate) fn cluster_json(cluster: &Cluster) -> rest::Cluster {
         host_id: node.host_id.clone(),
         address: node.address.clone(),
     };
+    let warning = |duty: Duty| rest::ClusterWarning {
+        kind: duty.to_string(),
+        text: cluster.duty_warning(duty),
+    };
+    let waiver = |(duty, Waiver { reason, by }): (&Duty, &Waiver)| rest::Waiver {
+        kind: duty.to_string(),
+        reason: reason.clone(),
+        by: by.clone(),
+    };
     rest::Cluster {
         name: cluster.name.clone(),
         settings: json!(cluster.spec.settings),
@@ -69,6 +81,8 @@ pub(crate) fn cluster_json(cluster: &Cluster) -> rest::Cluster {
         health: worst_state(cluster).map(String::from),
         check_alarms: Vec::from_iter(cluster.check_alarms.iter().map(check_alarm_json)),
         suspension: cluster.suspension.as_ref().map(suspension_json),
+        warnings: cluster.forgotten_duties().map(warning).collect(),
+        waivers: cluster.duties.waivers.iter().map(waiver).collect(),
         ended_schedules: Vec::new(),
     }
 }

@@ -3,7 +3,7 @@ use crate::{
     alarms::AlarmKind, json::findings::demoted_rules, live::coverage_snapshot::CoverageSnapshot,
     state::State,
 };
-use quorate_fleet::{Cluster, Fleet, Phase, Schedule, Token, Verdict};
+use quorate_fleet::{Cluster, Duty, Fleet, Phase, Schedule, Token, Verdict};
 use quorate_journal::coverage::RepairState;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +26,8 @@ const METRICS: &[(&str, &str)] = &[
     ("cluster_nodes", "Nodes of the cluster."),
     ("cluster_ring_unreadable", "1 if the cluster's ring cannot be read."),
     ("cluster_suspended", "1 if the cluster is suspended."),
+    ("cluster_forgotten", "1 if a protected or production cluster has no such work on record."),
+    ("cluster_waived", "1 for a warning of a forgotten cluster that an admin has waived."),
     ("cluster_unavailable_nodes", "Nodes that running jobs have begun and not yet verified."),
     ("node_state", "1 for the state of the node's CQL port."),
     ("node_alarm", "1 if the node is unhealthy, and no job or topology change explains it."),
@@ -88,6 +90,15 @@ impl Samples {
         self.add("cluster_nodes", &[own], cluster.nodes.len() as u32);
         self.add("cluster_ring_unreadable", &[own], live.ring_errors.lock().contains_key(name));
         self.add("cluster_suspended", &[own], cluster.suspension.is_some());
+        for duty in Duty::ALL {
+            let kind = duty.to_string();
+            let labels = [own, ("kind", kind.as_str())];
+            let is_forgotten = cluster.forgotten_duties().any(|found| found == duty);
+            self.add("cluster_forgotten", &labels, is_forgotten);
+            if cluster.duties.waivers.contains_key(&duty) {
+                self.add("cluster_waived", &labels, 1);
+            }
+        }
         let jobs = live.jobs.lock().get(name).cloned().unwrap_or_default();
         let unavailable: usize = jobs.values().map(|job| job.len()).sum();
         self.add("cluster_unavailable_nodes", &[own], unavailable as u32);

@@ -41,6 +41,30 @@ async fn repair_ends_the_alarm_and_only_whole_backups_count() {
     server.shutdown().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn production_cluster_warns_until_it_is_repaired_or_waived() {
+    let env = TestEnv::from_spec(spec_with_cql()).await;
+    let server = ServerEnv::without_cluster(env, &["--probe-interval", "1s"]).await;
+    server.add_cluster("prod", &server.env).await;
+    server.run("cluster set prod --no-check --label env=prod").await.code(0);
+    server.run("cluster list").await.code(0).assert_stdout("(no backup and no repair on record)");
+
+    let last_hint = |text: &str| text.rsplit('`').nth(1).unwrap().replace("quorate ", "");
+    let waive = last_hint(&server.run("cluster show prod").await.code(0).out);
+    let end = last_hint(&server.run(&waive).await.code(0).out);
+    server.run("cluster show prod").await.assert_stdout("# needs no repair, says admin: TEXT");
+    server.run("cluster list").await.assert_stdout("(no backup on record)");
+    server.run(&end).await.code(0);
+
+    server.run("repair -c prod --keyspace-name shop --segments 1 --intensity 1").await.code(0);
+    let backup = format!("backup -c prod --upload '{}'", upload_command(&server.env));
+    server.run(&backup).await.code(0);
+    let warnings_end =
+        async { while server.run("cluster list").await.code(0).out.contains("on record") {} };
+    tokio::time::timeout(std::time::Duration::from_secs(120), warnings_end).await.unwrap();
+    server.shutdown().await;
+}
+
 /// A drill fails on a host that lacks a jar, and passes once it has one.
 async fn check_drill_alarm(server: &ServerEnv, store: &str) {
     let sim = &server.env.sim;

@@ -2,8 +2,10 @@
 use super::{display::OutputFormat, setting_flags::SettingFlags};
 use crate::ui::stdout_stderr::eprint_line;
 use clap::{
-    Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, Subcommand, parser::ValueSource,
+    Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches, Subcommand, ValueEnum,
+    parser::ValueSource,
 };
+use quorate_fleet::Duty;
 use quorate_spec::{ClusterSelection, NO_CLUSTER, SETTINGS};
 use std::{collections::BTreeSet, env};
 
@@ -152,11 +154,41 @@ pub(crate) enum ClusterVerb {
         #[arg(long)]
         team: bool,
     },
+    /// Waive a server's warning that a cluster has no backup, or no repair, on record
+    Waive {
+        /// The cluster's name
+        name: String,
+        /// The work that the cluster does not need
+        #[arg(value_enum)]
+        kind: WaivedWork,
+        /// Why it does not; your colleagues will see this
+        #[arg(long, value_name = "TEXT", required_unless_present = "end")]
+        reason: Option<String>,
+        /// End the waiver
+        #[arg(long, conflicts_with = "reason")]
+        end: bool,
+    },
     /// Manage the templates from which a server creates clusters
     Template {
         #[command(subcommand)]
         verb: TemplateVerb,
     },
+}
+
+/// The warnings that `cluster waive` can end.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum WaivedWork {
+    Backup,
+    Repair,
+}
+
+impl From<WaivedWork> for Duty {
+    fn from(work: WaivedWork) -> Self {
+        match work {
+            WaivedWork::Backup => Self::Backup,
+            WaivedWork::Repair => Self::Repair,
+        }
+    }
 }
 
 /// What can be done with a server's templates.

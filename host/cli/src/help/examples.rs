@@ -22,6 +22,8 @@ pub(super) const EXAMPLES: &[&str] = &[
     "cluster set prod --unset ssh-jump --arg repair.intensity=0.5",
     "cluster remove prod",
     "cluster remove prod --team",
+    "cluster waive cache backup --reason 'it is filled again from shop'",
+    "cluster waive cache backup --end",
     "cluster template add small --provider ec2 --sudo --arg create.install=apt",
     "cluster template list",
     "cluster template show small",

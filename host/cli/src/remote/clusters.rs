@@ -2,7 +2,7 @@
 use super::{
     api_client::{ApiClient, ApiError, encoded},
     cluster_edit::{edited, read_flags},
-    listing::{cell, joined, time_cell},
+    listing::{cell, joined, print_text, time_cell},
     received::Received,
     settings_text::{print_settings, print_table},
     templates,
@@ -14,8 +14,8 @@ use crate::{
     verbs::cluster::report_protection,
 };
 use quorate_engine::{ClusterChange, EngineError};
-use quorate_fleet::DEFAULT_POOL;
-use quorate_rest::{Cluster, Health, NodeHealth, Suspension};
+use quorate_fleet::{DEFAULT_POOL, Duty};
+use quorate_rest::{Cluster, Health, NewWaiver, NodeHealth, Suspension, Waiver};
 use quorate_spec::{ClusterSpec, PROTECT_SETTING, check_cluster_name};
 use quorate_views::counted;
 use serde_json::json;
@@ -52,6 +52,7 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
             report_protection(&edit, &unset, PROTECTION_SCOPE);
         }
         ClusterVerb::Template { verb } => return templates::template(client, verb),
+        ClusterVerb::Waive { name, kind, reason, .. } => waive(client, &name, kind.into(), reason)?,
         ClusterVerb::List { output } => list(&client.list("/clusters")?, output),
         ClusterVerb::Show { name, output } => {
             let mut cluster = read(client, &name)?.0;
@@ -70,6 +71,25 @@ pub(super) fn cluster(client: &ApiClient, verb: ClusterVerb) -> Result<u8, Engin
         }
     }
     Ok(0)
+}
+
+/// Waives a warning. Without a reason, ends the waiver.
+fn waive(
+    client: &ApiClient,
+    name: &str,
+    duty: Duty,
+    reason: Option<String>,
+) -> Result<(), EngineError> {
+    let path = format!("{}/waivers/{duty}", path(name));
+    let Some(reason) = reason else {
+        client.call("DELETE", &path, &[], None)?;
+        print_text(&format!("the warning that {name} has no {duty} is no longer waived"));
+        return Ok(());
+    };
+    client.call("PUT", &path, &[], Some(&json!(NewWaiver { reason })))?;
+    print_text(&format!("waived the warning that {name} has no {duty}"));
+    print_text(&format!("to undo that, run `quorate cluster waive {name} {duty} --end`"));
+    Ok(())
 }
 
 fn add(client: &ApiClient, edit: &ClusterEditArgs, replace: bool) -> Result<(), EngineError> {
@@ -127,6 +147,16 @@ fn suspension_text(cluster: &Cluster) -> Option<String> {
     Some(format!("until {} UTC by {by}: {reason}", time_cell(until)))
 }
 
+/// Returns the worst state of a cluster's nodes, with its warnings.
+fn health_text(cluster: &Cluster) -> String {
+    let missing =
+        Vec::from_iter(cluster.warnings.iter().map(|own| format!("no {}", cell(&own.kind))));
+    match missing.is_empty() {
+        true => cell(&cluster.health),
+        false => format!("{} ({} on record)", cell(&cluster.health), missing.join(" and ")),
+    }
+}
+
 fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
     let row = |cluster: &Received<Cluster>| {
         let labels = cluster.labels.iter().flatten().map(|(key, value)| format!("{key}={value}"));
@@ -135,7 +165,7 @@ fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
             cluster.name.clone(),
             ring_text(cluster) + if is_protected { ", protected" } else { "" },
             labels.collect::<Vec<_>>().join(","),
-            cell(&cluster.health),
+            health_text(cluster),
             suspension_text(cluster).unwrap_or_default(),
         ]
     };
@@ -168,6 +198,9 @@ fn list(clusters: &[Received<Cluster>], output: OutputFormat) {
 fn show(cluster: &Cluster, probes: &Health) {
     print_line(&format!("# {}: {}", cluster.name, ring_text(cluster)));
     suspension_text(cluster).iter().for_each(|text| print_line(&format!("# suspended {text}")));
+    for Waiver { kind, reason, by } in &cluster.waivers {
+        print_line(&format!("# needs no {}, says {}: {}", cell(kind), cell(by), cell(reason)));
+    }
     print_settings(&cluster.settings, &cluster.arguments, &json!(cluster.labels));
     let row = |node: &NodeHealth| {
         let NodeHealth { address, data_center, rack, state, since, problem, .. } = node;
@@ -181,6 +214,7 @@ fn show(cluster: &Cluster, probes: &Health) {
             probes.nodes.iter().map(row),
         );
     }
+    cluster.warnings.iter().for_each(|own| print_text(&format!("warning: {}", cell(&own.text))));
     if let Some(problem) = &probes.problem {
         print_line(&format!("warning: the server cannot read the ring: {problem}"));
     }

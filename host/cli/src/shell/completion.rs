@@ -228,7 +228,9 @@ impl Arguments<'_> {
     ) -> Vec<Candidate> {
         let placeholder = arg.get_value_names().and_then(<[_]>::first).map_or("", |it| it.as_str());
         let names = match (arg.get_id().as_str(), path) {
-            ("cluster", _) | ("name", ["cluster", "show" | "set" | "remove"]) => Names::Clusters,
+            ("cluster", _) | ("name", ["cluster", "show" | "set" | "remove" | "waive"]) => {
+                Names::Clusters
+            }
             ("name", ["schedule", verb]) if *verb != "add" => Names::Schedules,
             ("name", ["findings", "reset"]) => Names::Clusters,
             ("finding", _) => Names::Findings,

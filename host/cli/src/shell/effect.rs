@@ -157,7 +157,7 @@ impl<'a> Call<'a> {
             ["queue", "front" | "approve"] | ["findings", "dismiss"] => {
                 change_of("task", Subject::Job)
             }
-            ["cluster", "add" | "set" | "remove"] => change_of("name", Subject::Cluster),
+            ["cluster", "add" | "set" | "remove" | "waive"] => change_of("name", Subject::Cluster),
             ["schedule", "add" | "run" | "pause" | "resume" | "consent" | "remove"] => {
                 change_of("name", Subject::Schedule)
             }

@@ -33,6 +33,10 @@ pub(crate) async fn cluster(args: ClusterArgs) -> Result<u8, EngineError> {
             report_saved(&manager.set(&caller, &edit.name, change).await?, &edit, &unset);
         }
         ClusterVerb::Template { .. } => return Err(templates_need_server()),
+        ClusterVerb::Waive { .. } => {
+            return Err(EngineError::usage("only a server warns of a missing backup or repair")
+                .hint("add --server URL"));
+        }
         ClusterVerb::List { output } => return list(&manager, output),
         ClusterVerb::Show { name, output } => show(&manager.get(&name)?, output),
         ClusterVerb::Remove { name, team } => {

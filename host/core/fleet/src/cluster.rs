@@ -1,6 +1,7 @@
 //! A cluster of the server, its suspension, and the limits on settings that arrive over REST.
 use crate::{
     check::CheckAlarm,
+    duty::{Duties, Duty},
     health::NodeHealth,
     lifecycle::state::ClusterLife,
     refusal::{Refusal, RefusalKind},
@@ -8,7 +9,7 @@ use crate::{
 use quorate_ring::{ClusterName, HostId, MemberIdentity, RingIdentity};
 use quorate_spec::{
     BUNDLED_PROVIDERS, ClusterSpec, PROVIDER_SETTING, SECRET_FLAGS, SecretReference, SettingKind,
-    SettingValue, check_job_id, find_setting,
+    SettingValue, check_job_id, find_setting, is_production,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,6 +100,9 @@ pub struct Cluster {
     /// The checks whose latest result has findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub check_alarms: Vec<CheckAlarm>,
+    /// Whether it has a backup and a repair on record, and the waivers of those warnings.
+    #[serde(default, skip_serializing_if = "crate::request::is_default")]
+    pub duties: Duties,
     /// The number of its tasks that have ended, by result.
     pub ended_tasks: BTreeMap<String, u64>,
 }
@@ -112,6 +116,27 @@ impl Cluster {
     /// Returns `true` if the cluster has all these labels.
     pub fn has_labels(&self, labels: &BTreeMap<String, String>) -> bool {
         labels.iter().all(|(key, value)| self.spec.labels.get(key) == Some(value))
+    }
+
+    /// Returns the duties for which it has a warning. Only a protected or production cluster can.
+    pub fn forgotten_duties(&self) -> impl Iterator<Item = Duty> {
+        let is_important = self.spec.is_protected() || is_production(&self.spec.labels);
+        let Duties { on_record, waivers } = &self.duties;
+        Duty::ALL.into_iter().filter(move |duty| {
+            is_important
+                && self.life.is_ready()
+                && !on_record.contains(duty)
+                && !waivers.contains_key(duty)
+        })
+    }
+
+    /// Returns the text of the warning for a duty, with its remedy.
+    pub fn duty_warning(&self, duty: Duty) -> String {
+        let name = &self.name;
+        format!(
+            "{name} has no {duty} on record; run or schedule one on this server, or let an admin \
+             run `quorate cluster waive {name} {duty} --reason TEXT`"
+        )
     }
 
     /// Checks that the cluster may be changed outside of its queue.

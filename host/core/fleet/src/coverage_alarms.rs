@@ -1,6 +1,7 @@
 //! Raises and ends the alarms for late repairs and backups.
 use crate::{
     cluster::{Cluster, RepairAlarm},
+    duty::{Duty, DutyChange},
     fleet::Fleet,
     record::Record,
     schedule::Schedule,
@@ -78,6 +79,14 @@ impl Fleet {
     pub fn drill_record(&self, name: &str, is_overdue: bool) -> Option<Record> {
         (self.clusters.get(name)?.is_drill_overdue != is_overdue)
             .then(|| Record::DrillAlarm { cluster: name.into(), is_overdue })
+    }
+
+    /// Returns the record of the duties that a cluster's history shows, if those have changed.
+    pub fn duty_record(&self, name: &str, on_record: &BTreeSet<Duty>) -> Option<Record> {
+        (self.clusters.get(name)?.duties.on_record != *on_record).then(|| Record::DutyChanged {
+            cluster: name.into(),
+            change: DutyChange::OnRecord(on_record.clone()),
+        })
     }
 
     /// Returns a record for each cluster whose scheduled backups end if the schedules `old` are

@@ -314,6 +314,9 @@ impl Fleet {
             Record::BackupAlarm { cluster, is_overdue } => {
                 self.change_cluster(cluster, |it| it.is_backup_overdue = *is_overdue);
             }
+            Record::DutyChanged { cluster, change } => {
+                self.change_cluster(cluster, |cluster| cluster.duties.apply(change));
+            }
             Record::CheckAlarm { cluster, alarm, change } => {
                 self.change_cluster(cluster, |cluster| {
                     cluster.check_alarms.retain(|other| other.check != alarm.check);

@@ -20,6 +20,7 @@ mod cluster;
 mod coverage_alarms;
 mod cron_dialect;
 mod dead_nodes;
+mod duty;
 mod fleet;
 mod healing;
 mod health;
@@ -73,6 +74,7 @@ pub use cluster::{
     resolve_paths,
 };
 pub use cron_dialect::CronDialect;
+pub use duty::{Duties, Duty, DutyChange, Waiver};
 pub use fleet::{Fleet, Limits};
 pub use healing::{
     finding::{

@@ -4,6 +4,7 @@ use crate::{
     check_in::record::CheckInRecord,
     clock::ClockJump,
     cluster::{ClusterNode, RepairAlarm, Suspension},
+    duty::DutyChange,
     healing::finding::HealingRecord,
     health::NodeHealth,
     lifecycle::state::LifecycleRecord,
@@ -125,6 +126,8 @@ pub enum Record {
     DrillAlarm { cluster: String, is_overdue: bool },
     /// A cluster has lost its last schedule of complete backups, and with it their alarm.
     BackupUnscheduled { cluster: String, schedule: String },
+    /// A cluster's backup or repair is on record or no longer is, or a waiver has changed.
+    DutyChanged { cluster: String, change: DutyChange },
     /// A check has reported findings, or its alarm has ended.
     CheckAlarm { cluster: String, alarm: Box<CheckAlarm>, change: CheckAlarmChange },
     /// Most clusters of a pool have stopped answering, or answer again. `None` is the default pool.
@@ -191,6 +194,7 @@ impl Record {
             | Self::RepairAlarm { cluster, .. }
             | Self::BackupAlarm { cluster, .. }
             | Self::DrillAlarm { cluster, .. }
+            | Self::DutyChanged { cluster, .. }
             | Self::CheckAlarm { cluster, .. }
             | Self::BackupUnscheduled { cluster, .. }
             | Self::Alarm { cluster, .. } => Some(cluster),

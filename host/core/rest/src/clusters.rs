@@ -1,12 +1,12 @@
 //! Clusters, with their health and their suspensions.
-use quorate_fleet::NAME_PATTERN;
+use quorate_fleet::{Duty, NAME_PATTERN};
 use quorate_views::{RepairReport, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The length limit of the reason for a suspension.
+/// The length limit of the reason for a suspension or a waiver.
 pub const MAX_REASON_CHARS: usize = 500;
 
 const HEALTH_STATES: [&str; 6] = ["UP", "SLOW", "UNAUTHORISED", "ERROR", "TIMEOUT", "DOWN"];
@@ -41,9 +41,44 @@ pub struct Cluster {
     pub suspension: Option<Suspension>,
     #[schemars(skip_serializing_if = "crate::is_default")]
     pub check_alarms: Vec<CheckAlarm>,
+    /// The work that a protected or production cluster does not have on record.
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub warnings: Vec<ClusterWarning>,
+    #[schemars(skip_serializing_if = "crate::is_default")]
+    pub waivers: Vec<Waiver>,
     /// Only in the answer to a change: the schedules that have ended with a label.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ended_schedules: Vec<String>,
+}
+
+/// The warning that a cluster has no backup, or no repair, on record.
+#[derive(Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct ClusterWarning {
+    #[schemars(extend("enum" = Duty::ALL))]
+    pub kind: String,
+    /// The warning and its remedy.
+    pub text: String,
+}
+
+/// The flags of `quorate cluster waive`.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewWaiver {
+    #[schemars(length(min = 1, max = MAX_REASON_CHARS))]
+    pub reason: String,
+}
+
+/// An admin's decision that a cluster needs no warning of one kind.
+#[derive(Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[schemars(!default)]
+pub struct Waiver {
+    #[schemars(extend("enum" = Duty::ALL))]
+    pub kind: String,
+    pub reason: String,
+    pub by: String,
 }
 
 /// A check that has reported findings, and has not passed since.

@@ -35,8 +35,8 @@ pub use alarms::Alarm;
 pub use answers::{Commands, Object, Page, Problem, Report};
 pub use audit_time::parse_audit_time;
 pub use clusters::{
-    CheckAlarm, Cluster, Coverage, Health, MAX_REASON_CHARS, NewSuspension, Node, NodeHealth,
-    Suspension,
+    CheckAlarm, Cluster, ClusterWarning, Coverage, Health, MAX_REASON_CHARS, NewSuspension,
+    NewWaiver, Node, NodeHealth, Suspension, Waiver,
 };
 pub use events::{
     ArchiveHead, AuditEntry, Event, Message, NewArchive, NodeOutput, Stalled, StateCheck,

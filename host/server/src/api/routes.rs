@@ -14,6 +14,7 @@ use super::{
     runbooks, schedules,
     schemas::schema,
     servers, stored_backups, task_control, task_stream, tasks, templates, token_admin, token_work,
+    waivers,
 };
 use quorate_engine::{CqlRequest, LogRequest, StressRequest};
 use quorate_fleet::{
@@ -190,6 +191,11 @@ pub(super) const ROUTES: &[Route] = &[
         .input(Input::Json(schema::<NewSuspension>)),
     api!(DELETE "/clusters/{cluster}/suspension", Operator, queues::end_suspension, Nothing,
         "End a suspension"),
+    api!(PUT "/clusters/{cluster}/waivers/{kind}", Admin, waivers::put, Nothing,
+        "Waive the warning that the cluster has no `backup`, or no `repair`, on record")
+        .input(Input::Json(schema::<quorate_rest::NewWaiver>)),
+    api!(DELETE "/clusters/{cluster}/waivers/{kind}", Admin, waivers::delete, Nothing,
+        "End a waiver"),
 
     api!(GET "/tasks", Viewer, tasks::list, Page(schema::<Task>), "List tasks, newest first")
         .query(&[

@@ -11,8 +11,8 @@ use crate::{http::reply::Reply, problem::Problem};
 use hyper::header;
 use quorate_fleet::{ContinueOptions, Refusal, ScheduleSpec};
 use quorate_rest::{
-    Choice, Decision, Delivery, Finding, Instruction, JobSettings, NewSuspension, NewTask, Object,
-    Reset, RunbookContinuation, Tasks,
+    Choice, Decision, Delivery, Finding, Instruction, JobSettings, NewSuspension, NewTask,
+    NewWaiver, Object, Reset, RunbookContinuation, Tasks,
 };
 use quorate_spec::Consequence;
 
@@ -60,6 +60,9 @@ pub(super) async fn run(action: ActionRoute, it: &Submission<'_>) -> Result<Outc
         ActionRoute::CreateCluster(name) => Ok(go_to_task(&lifecycle::create(it, &name).await?)),
         ActionRoute::Cluster(name, verb) if verb == "delete" => {
             Ok(go_to_task(&lifecycle::delete(it, &name).await?))
+        }
+        ActionRoute::Cluster(name, verb) if verb == "waive" || verb == "end-waiver" => {
+            change_waiver(it, &name, verb == "waive").await
         }
         ActionRoute::Cluster(cluster, verb) => change_suspension(it, &cluster, &verb).await,
         ActionRoute::Schedule(name, verb) => control_schedule(it, &name, &verb).await,
@@ -199,6 +202,18 @@ async fn change_suspension(
         }
         _ => Err(unknown_verb()),
     }
+}
+
+async fn change_waiver(it: &Submission<'_>, name: &str, begins: bool) -> Result<Outcome, Problem> {
+    let kind = it.context.query.text("kind");
+    let request = |method| api_request(method, &["clusters", name, "waivers", kind], "");
+    if !begins {
+        it.call(request("DELETE"), &Object {}).await?;
+        return Ok(done("The waiver has ended."));
+    }
+    let reason = it.form.text(&format!("reason-{kind}")).trim().into();
+    it.call(request("PUT"), &NewWaiver { reason }).await?;
+    Ok(done("The warning is waived."))
 }
 
 async fn control_schedule(it: &Submission<'_>, name: &str, verb: &str) -> Result<Outcome, Problem> {

@@ -32,6 +32,7 @@ mod task_table;
 mod token_ring;
 mod token_work;
 pub(super) mod tokens;
+mod waivers;
 
 use super::{
     page::{Page, PageContext},

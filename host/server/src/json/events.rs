@@ -342,6 +342,7 @@ impl Event {
                 };
                 event("drill-alarm", Webhook, text.into(), json!({ "overdue": is_overdue }))
             }
+            Record::DutyChanged { change, .. } => from_parts(super::duty_events::parts(change)),
             Record::BackupUnscheduled { schedule, .. } => {
                 let text = format!(
                     "schedule {schedule} was the last that made complete backups; without one, \

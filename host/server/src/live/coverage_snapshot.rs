@@ -1,8 +1,8 @@
 //! A cluster's repairs and last backup, as the coverage monitor last judged them.
-use quorate_fleet::{Cluster, Fleet, RepairAlarm, RepairSchedules};
+use quorate_fleet::{Cluster, Duty, Fleet, RepairAlarm, RepairSchedules};
 use quorate_journal::coverage::ClusterHistory;
 use quorate_views::RepairStatus;
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 pub(crate) struct CoverageSnapshot {
     pub(crate) history: Arc<ClusterHistory>,
@@ -36,6 +36,13 @@ impl CoverageSnapshot {
 
     pub(crate) fn is_backup_overdue(&self) -> bool {
         self.backup_deadline.is_some_and(|deadline| deadline <= self.status.at)
+    }
+
+    pub(crate) fn duties_on_record(&self) -> BTreeSet<Duty> {
+        let status = &self.status;
+        // Without CQL, the tables are never read, and the repairs themselves name them.
+        let is_known = status.tables_read_at.is_some() || !status.tables.is_empty();
+        Duty::on_record(status.last_backup.is_some(), is_known.then_some(&status.tables))
     }
 
     /// Returns the keyspaces that need a repair; `None` if the tables were never read.

@@ -96,7 +96,7 @@ async fn load(
 
 /// Publishes the status of these clusters, and records the alarms that begin or end.
 async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistory>>) {
-    let (mut alarms, mut drills) = (Vec::new(), Vec::new());
+    let (mut alarms, mut drills, mut duties) = (Vec::new(), Vec::new(), Vec::new());
     for (name, history) in histories {
         let fleet = state.fleet();
         let ready = fleet.clusters.get(&name).filter(|cluster| cluster.life.is_ready());
@@ -107,12 +107,14 @@ async fn judge(state: &Arc<State>, histories: BTreeMap<String, Arc<ClusterHistor
         let repairs = snapshot.repair_alarm().unwrap_or_else(|| cluster.repair_alarm.clone());
         alarms.push((name.clone(), repairs, snapshot.is_backup_overdue()));
         drills.push((name.clone(), snapshot.is_drill_overdue()));
+        duties.push((name.clone(), snapshot.duties_on_record()));
         state.live.coverage.lock().insert(name, Arc::new(snapshot));
     }
     let decide = move |fleet: &Fleet, _| {
         let changes = alarms.iter().map(|(name, it, late)| fleet.coverage_records(name, it, *late));
         let drills = drills.iter().filter_map(|(name, late)| fleet.drill_record(name, *late));
-        changes.flatten().chain(drills).collect()
+        let duties = duties.iter().filter_map(|(name, found)| fleet.duty_record(name, found));
+        changes.flatten().chain(drills).chain(duties).collect()
     };
     // After a failed write, the fleet still has the old alarms, so the next round tries again.
     let _ = state.record(decide).await;

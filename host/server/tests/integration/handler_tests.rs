@@ -29,3 +29,4 @@ mod sign_on_setup;
 mod templates;
 mod test_clock;
 mod test_server;
+mod waivers;

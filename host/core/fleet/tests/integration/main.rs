@@ -11,6 +11,7 @@ mod consequences;
 mod coverage;
 mod cron;
 mod dead_nodes;
+mod duties;
 mod fixtures;
 mod healing_limits;
 mod healing_rules;

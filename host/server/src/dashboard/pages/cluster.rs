@@ -122,6 +122,7 @@ fn notices(context: &PageContext, status: &ClusterStatus<'_>) -> Markup {
         }
         (cluster_coverage::notices(status.cluster))
         @for schedule in &status.schedules { (alarm_notice(context, schedule)) }
+        (super::waivers::notices(context, status.cluster))
         (reports::check_notices(status.cluster))
         (super::lifecycle::state_notice(status.cluster))
         (suspension_notice(context, status.cluster))

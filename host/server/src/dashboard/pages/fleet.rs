@@ -265,6 +265,7 @@ fn activity(status: &ClusterStatus<'_>, jobs: &BTreeMap<JobId, JobSummary>) -> M
         @if !repairs.overdue.is_empty() { div { "repair overdue" } }
         @else if !repairs.due.is_empty() { div { "repair due" } }
         @if status.cluster.is_backup_overdue { div { "backup overdue" } }
+        @for duty in status.cluster.forgotten_duties() { div { "no " (duty) " on record" } }
         @if status.cluster.is_drill_overdue { div { "drill failed or overdue" } }
         @if !status.cluster.check_alarms.is_empty() { div { "a check has findings" } }
         @if status.open_findings > 0 {

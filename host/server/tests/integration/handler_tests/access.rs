@@ -70,6 +70,8 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("DELETE clusters/{cluster}/stress", OperatorsInScope, 204),
     ("PUT clusters/{cluster}/suspension", OperatorsInScope, 200),
     ("DELETE clusters/{cluster}/suspension", OperatorsInScope, 204),
+    ("PUT clusters/{cluster}/waivers/{kind}", Admins, 204),
+    ("DELETE clusters/{cluster}/waivers/{kind}", Admins, 204),
     ("GET tasks", Viewers, 200),
     ("POST tasks", OperatorsInScope, 202),
     ("GET tasks/{task}", ViewersInScope, 200),
@@ -263,6 +265,7 @@ impl Objects {
             "POST clusters/{cluster}/cql" => json!({ "statements": "SELECT * FROM system.local" }),
             "POST clusters/{cluster}/stress" => json!({ "remove": true }),
             "PUT clusters/{cluster}/suspension" => json!({ "reason": "a", "duration": "1h" }),
+            "PUT clusters/{cluster}/waivers/{kind}" => json!({ "reason": "a" }),
             "POST tasks" => json!({ "cluster": "idle", "request": command("status") }),
             "POST tasks/{task}/instructions" => json!({ "instruction": "cancel" }),
             "PUT schedules/{schedule}" => yearly("idle", command("status")),
@@ -306,6 +309,11 @@ impl Objects {
                 machine.send("POST check-ins", &machine_report()).expect(200);
                 return Some(sha256_hex(key.as_bytes())[..12].into());
             }
+            "DELETE clusters/{cluster}/waivers/{kind}" => {
+                let reason = json!({ "reason": "a" });
+                admin.send("PUT clusters/spare/waivers/backup", &reason).expect(204);
+                return Some("spare".into());
+            }
             _ if route.ends_with("/suspension") => {
                 admin.suspend("spare", "test");
                 return Some("spare".into());
@@ -332,6 +340,7 @@ impl Objects {
             ("{cluster}", _) => "prod".into(),
             ("{template}", _) => "small".into(),
             ("{schedule}", _) => "yearly".into(),
+            ("{kind}", _) => "backup".into(),
             ("{person}", _) => "ann".into(),
             ("{task}", _) => self.finished_task.clone(),
             ("{node}", _) => self.node.clone(),

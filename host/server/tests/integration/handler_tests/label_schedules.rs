@@ -90,13 +90,12 @@ fn protected_cluster_needs_its_name_when_the_schedule_is_saved() {
 }
 
 #[test]
-fn queued_task_stops_no_node_after_its_label_is_gone() {
+fn queued_task_loses_its_consent_when_its_label_is_gone() {
     let server = TestServer::empty(|_| {});
     let admin = server.admin();
     server.add_simulated_cluster("shop", 1, json!({ "env": "prod" }));
     admin.suspend("shop", "test");
-    let request = json!({ "command": "restart", "strategy": "all", "force": true });
-    admin.send("PUT schedules/all", &yearly("env=prod", request)).expect(201);
+    admin.send("PUT schedules/all", &yearly("env=prod", command("clear-snapshots"))).expect(201);
     let task = text(&admin.call("POST schedules/all/run").expect(202).json()["tasks"][0]["id"]);
     change_cluster(&admin, "shop", json!({ "labels": {} }));
     admin.call("DELETE clusters/shop/suspension").expect(204);

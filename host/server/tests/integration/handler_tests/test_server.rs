@@ -29,7 +29,7 @@ use tokio::{
 };
 
 /// The events that the server records by itself, or because it has refused a request.
-const UNREQUESTED_EVENTS: [&str; 10] = [
+const UNREQUESTED_EVENTS: [&str; 12] = [
     "refused",
     "health",
     "alarm",
@@ -40,6 +40,8 @@ const UNREQUESTED_EVENTS: [&str; 10] = [
     "finding",
     "finding-changed",
     "racks-read",
+    "on-record",
+    "schedule-checked",
 ];
 
 struct SilentClient;
