@@ -80,7 +80,7 @@ fn schedule_with_rack_or_except_is_no_complete_backup() {
         fleet.apply(&saved, START);
         assert_eq!(
             fleet.backup_unscheduled_records(&fleet.parts_of("nightly"), &[]).len(),
-            is_complete.into()
+            usize::from(is_complete)
         );
     }
 }

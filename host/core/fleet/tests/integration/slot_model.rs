@@ -59,6 +59,7 @@ impl ModelSchedule {
         assert_eq!(*outcome == SlotOutcome::Paused, self.is_paused);
         let is_right = match outcome {
             SlotOutcome::Paused => true,
+            SlotOutcome::Held => false,
             SlotOutcome::Suspended => {
                 suspension.is_some_and(|it| it.since <= latest && slot < it.until)
             }

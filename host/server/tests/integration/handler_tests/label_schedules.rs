@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 /// Changes some of the members `settings`, `arguments` and `labels` of a cluster.
 fn change_cluster(admin: &Client, name: &str, changes: Value) -> Value {
     let old = admin.get(&format!("clusters/{name}"));
-    let old = json!({ "settings": old["settings"], "arguments": old["arguments"], "labels": old["labels"] });
+    let old = ["settings", "arguments", "labels"].map(|key| (key, old[key].clone()));
+    let old = Value::from_iter(old);
     let line = format!("PUT clusters/{name}?check=false");
     admin.with("if-match", "*").send(&line, &merged(&old, changes)).expect(200).json()
 }
