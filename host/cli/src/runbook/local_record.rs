@@ -184,3 +184,42 @@ impl RunbookRecord {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SAMPLE: &str = include_str!("../../../../tests/golden/unreleased/runbook.jsonl");
+
+    fn read(home: &Home, text: &str) -> Result<RunbookRecord, EngineError> {
+        fs::create_dir_all(home.runbooks()).unwrap();
+        fs::write(home.runbooks().join("book"), text).unwrap();
+        RunbookRecord::read(home, "book")
+    }
+
+    #[test]
+    fn sample_opens_whole_wherever_its_last_line_is_cut() {
+        let directory = tempfile::tempdir().unwrap();
+        let (home, job) = (Home::open(directory.path()).unwrap(), JobId("book-1".into()));
+        let whole = read(&home, SAMPLE).unwrap();
+        assert_eq!(serde_json::to_string(&whole.definition).ok().as_deref(), SAMPLE.lines().next());
+        assert_eq!(whole.ends.len(), 6);
+        for length in SAMPLE.rfind('{').unwrap()..SAMPLE.rfind('}').unwrap() {
+            let mut record = read(&home, &SAMPLE[..length]).unwrap();
+            assert_eq!((record.ends.len(), home.unfinished_runbook_of(&job)), (4, Some("book")));
+            record.close(StepEnd::Cancelled, vec!["book-5".into(), "book-6".into()]).unwrap();
+            assert_eq!(RunbookRecord::read(&home, "book").unwrap().ends, whole.ends);
+            assert_eq!(home.unfinished_runbook_of(&job), None);
+        }
+    }
+
+    #[test]
+    fn newer_or_damaged_record_is_refused() {
+        let directory = tempfile::tempdir().unwrap();
+        let home = Home::open(directory.path()).unwrap();
+        for (old, new, cause) in [(":1,", ":2,", "a newer quorate"), ("cancelled", "?", "variant")] {
+            let error = read(&home, &SAMPLE.replacen(old, new, 1)).err().unwrap();
+            assert!(error.message.contains(cause), "{error}");
+        }
+    }
+}

@@ -285,7 +285,6 @@ async fn run(
     mut resumes: bool,
     show: &DisplayArgs,
 ) -> Result<u8, EngineError> {
-    let go_on = format!("to go on afterwards, run `quorate runbook continue {id}`");
     let mut unfinished_code = None;
     loop {
         let (record, mut runbook) = local_progress::read(session, id).await?;
@@ -305,7 +304,11 @@ async fn run(
         }
         hint_cluster::remember_name(&cluster.name);
         let ended = Box::pin(run_step(&record.definition, next, show)).await;
-        let ended = ended.map_err(|error| error.hint(&go_on))?;
+        let go_on = format!("quorate runbook continue {id}");
+        let ended = ended.map_err(|error| {
+            let leave_out = format!("to leave out this cluster: `{go_on} --skip {}`", cluster.name);
+            error.hints([format!("to try this step again: `{go_on}`"), leave_out])
+        })?;
         // Such a job has another process now, or none.
         if ended.is_empty() || ended.iter().any(|job| job.is_handed_over || job.end.is_none()) {
             unfinished_code = Some(combined_exit_code(&ended));
