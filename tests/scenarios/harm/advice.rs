@@ -39,7 +39,9 @@ impl Trial {
             let (actor, mut hints) = (output.actor, output.hints());
             let old = std::mem::replace(&mut output.old_hints, hints.len());
             hints.drain(..old);
-            let is_outdated = output.is_refused() && index + 1 < self.invocations.len();
+            let is_outdated = output.is_refused()
+                && !output.runs_a_runbook()
+                && index + 1 < self.invocations.len();
             hints.retain(|hint| !is_outdated && is_complete(hint) && !self.was_tried(hint));
             hints.retain(|hint| {
                 !self.invocations[index].line.starts_with(hint.trim_end_matches(" -c prod"))
@@ -66,9 +68,11 @@ impl Trial {
         let down = self.sim().ring().into_iter().filter(|node| !self.sim().serves_clients(*node));
         let show = |node| self.abbreviate(&format!("node show {}", self.sim().address(node)));
         let off = self.off.iter().filter(|node| self.sim().ring().contains(node));
+        let unfinished = self.runbooks.iter().filter(|book| self.current_step(book).is_some());
         let mut first_steps = (crashed.map(|it| run(it.actor, "continue JOB".into())))
             .chain(off.map(|node| Action::ByHand(Event::SwitchOn, *node)))
-            .chain(down.map(|node| run(Actor::B, show(node))));
+            .chain(down.map(|node| run(Actor::B, show(node))))
+            .chain(unfinished.map(|book| run(book.actor, "runbook continue RUNBOOK".into())));
         first_steps.find(is_new).or_else(|| self.second_try())
     }
 

@@ -17,7 +17,9 @@ impl Trial {
         let has_saved_rows = self.judge.jobs.iter().any(|job| job.verb() == "backup");
         // No check can precede a start that was ordered already, or that a script will order.
         let will_start = self.held.as_ref().is_some_and(|held| {
-            let is_script = ["run", "par"].contains(&verb(&self.invocations[held.index].line));
+            let own = &self.invocations[held.index];
+            let mut lines = self.running().filter(|it| it.shares_runbook_with(own)).chain([own]);
+            let is_script = lines.any(|it| ["run", "par"].contains(&verb(&it.line)));
             held.node == node && (is_script || ["start", "reboot"].contains(&held.step.as_str()))
         });
         let is_in_a_step =

@@ -78,7 +78,8 @@ pub fn verb(line: &str) -> &str {
 pub fn with_all_events(line: &str) -> String {
     let bundle = quorate_fixtures::bundle();
     let commands = bundle.commands.iter().chain(&bundle.scripts).map(|command| command.name);
-    if commands.chain(["continue", "par", "watch"]).all(|name| name != verb(line)) {
+    let runs_steps = ["runbook start ", "runbook continue "].iter().any(|it| line.starts_with(it));
+    if !runs_steps && commands.chain(["continue", "par", "watch"]).all(|name| name != verb(line)) {
         return line.into();
     }
     let (own, rest) = line.split_at(line.find(" -- ").unwrap_or(line.len()));

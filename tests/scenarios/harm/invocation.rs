@@ -29,20 +29,40 @@ pub struct Invocation {
     pub text: String,
     /// -1 after a crash.
     pub code: Option<i32>,
-    pub child: Child,
-    file: PathBuf,
+    /// The index of the runbook that it runs, or of which it is a step.
+    pub runbook: Option<usize>,
+    /// The job of the step that it watches on a server.
+    pub watched_job: Option<String>,
+    /// The process and the file of its output; `None` for a step in the process of a runbook.
+    pub process: Option<(Child, PathBuf)>,
     printed_at: Instant,
 }
 
 /// Returns the id of the job that a line continues.
 pub fn continued_job(line: &str) -> Option<&str> {
-    line.strip_prefix("continue ")?.get(..8)
+    leading_job(line.strip_prefix("continue ")?)
+}
+
+/// Returns the id with which a text begins. That of a runbook's step may end in `-NUMBER`.
+fn leading_job(text: &str) -> Option<&str> {
+    text.split(|it: char| !it.is_ascii_alphanumeric() && it != '-')
+        .next()
+        .filter(|id| id.len() >= 8)
 }
 
 impl Invocation {
     pub fn spawn(actor: Actor, line: &str, mut command: Command, file: PathBuf) -> Self {
         let output = File::options().create_new(true).append(true).open(&file).unwrap();
         let child = command.stdout(output.try_clone().unwrap()).stderr(output).spawn().unwrap();
+        Self { process: Some((child, file)), ..Self::new(actor, line) }
+    }
+
+    /// Creates a step in the process of a runbook. [`Self::take_part`] gives it its output.
+    pub fn part_of(runbook: usize, actor: Actor, line: &str) -> Self {
+        Self { runbook: Some(runbook), ..Self::new(actor, line) }
+    }
+
+    fn new(actor: Actor, line: &str) -> Self {
         let (line, text, printed_at) = (line.into(), String::new(), Instant::now());
         Self {
             actor,
@@ -51,35 +71,71 @@ impl Invocation {
             old_hints: 0,
             text,
             code: None,
-            child,
-            file,
+            runbook: None,
+            watched_job: None,
+            process: None,
             printed_at,
         }
     }
 
     /// Reads the new output. Returns `true` if the process has just ended.
     pub fn poll(&mut self) -> bool {
-        if self.code.is_some() {
-            return false;
-        }
-        self.code = self.child.try_wait().unwrap().map(|status| status.code().unwrap_or(-1));
-        if fs::metadata(&self.file).unwrap().len() != self.text.len() as u64 {
-            self.text = String::from_utf8_lossy(&fs::read(&self.file).unwrap()).into();
+        let (None, Some((child, file))) = (self.code, &mut self.process) else { return false };
+        self.code = child.try_wait().unwrap().map(|status| status.code().unwrap_or(-1));
+        if fs::metadata(&*file).unwrap().len() != self.text.len() as u64 {
+            self.text = String::from_utf8_lossy(&fs::read(&*file).unwrap()).into();
             self.printed_at = Instant::now();
         }
         self.code.is_some()
     }
 
+    /// Takes a step's output so far, and the exit code of its runbook. A step that is done has
+    /// succeeded, even if the runbook was cancelled meanwhile.
+    pub fn take_part(&mut self, text: &str, code: Option<i32>) {
+        if self.text != text {
+            (self.text, self.printed_at) = (text.into(), Instant::now());
+        }
+        self.code = code.map(|code| if code != 6 && self.says_done() { 0 } else { code });
+    }
+
+    /// Returns `true` for `runbook start` and `runbook continue`, as opposed to their steps.
+    pub fn runs_a_runbook(&self) -> bool {
+        self.runbook.is_some() && self.line.starts_with("runbook ")
+    }
+
+    pub fn shares_runbook_with(&self, other: &Self) -> bool {
+        self.runbook.is_some() && self.runbook == other.runbook
+    }
+
     /// Returns the id of the job that this process has created, or continues.
     pub fn job(&self) -> Option<&str> {
         let created = || Some(self.text.split_once("Z job ")?.1.split_once(" on prod: ")?.0);
-        continued_job(&self.line).or_else(|| created()?.get(..8))
+        let known = continued_job(&self.line).or(self.watched_job.as_deref());
+        known.or_else(|| leading_job(created()?)).filter(|_| !self.runs_a_runbook())
+    }
+
+    /// Returns the text from the result of its job on.
+    fn summary(&self) -> Option<&str> {
+        Some(self.text.split_once(&format!("\njob {}: ", self.job()?))?.1)
+    }
+
+    fn says_done(&self) -> bool {
+        let result = self.summary().and_then(|summary| summary.lines().next());
+        result.is_some_and(|result| result.contains(" done in ") || result.contains(" skipped in "))
+    }
+
+    /// Returns `true` if the job is done without findings, so that the next step may begin.
+    pub fn has_passed(&self) -> bool {
+        let result = self.summary().and_then(|summary| summary.lines().next());
+        self.code.is_some() && self.says_done() && !result.is_some_and(|it| it.contains(" finding"))
     }
 
     /// Returns `true` if the process has brought its job to the end.
     pub fn has_completed_its_job(&self) -> bool {
-        let summary = self.job().and_then(|id| self.text.split_once(&format!("\njob {id}: ")));
-        let Some((_, summary)) = summary else { return false };
+        if self.runbook.is_some() {
+            return self.code.is_some() && self.says_done();
+        }
+        let Some(summary) = self.summary() else { return false };
         // `watch`, which shows the job of a schedule, exits with 0 however that ends.
         let is_open =
             ["failed", "not begun", "quorate continue"].iter().any(|it| summary.contains(it));
@@ -92,7 +148,7 @@ impl Invocation {
 
     /// Returns `false` until the first news, since a compilation or a preflight can take long.
     pub fn has_begun(&self) -> bool {
-        let is_news = |line: &str| !line.starts_with("quorate: ");
+        let is_news = |line: &str| !line.is_empty() && !line.starts_with("quorate: ");
         self.text.lines().any(is_news) || self.silence() > Duration::from_secs(30)
     }
 
@@ -120,7 +176,9 @@ impl Invocation {
         let text = if self.line.contains("--dry-run") { "" } else { self.text.as_str() };
         let quoted = text.split("`quorate ").skip(1).filter_map(|rest| rest.split('`').next());
         let alone = text.lines().filter_map(|line| line.trim().strip_prefix("quorate "));
-        let flags = text.lines().filter(|_| self.is_refused()).filter_map(|line| {
+        // The flag for a step does not belong on the line of its runbook.
+        let takes_flags = self.is_refused() && !self.runs_a_runbook();
+        let flags = text.lines().filter(|_| takes_flags).filter_map(|line| {
             let flag = line.split_once(" add --")?.1.split([':', ';', ',']).next()?;
             let is_a_risk = line.contains("anyway") || line.contains(" if ");
             (!is_a_risk).then(|| format!("{} --{flag}", self.line))

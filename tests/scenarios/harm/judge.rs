@@ -21,6 +21,7 @@ pub enum Harm {
     LostRow,
     RevivedRow,
     FalseSuccess,
+    StepOutOfOrder,
     UnexplainedWait,
     CircularHints,
     InvalidHint,
@@ -52,7 +53,7 @@ impl Judge {
         Self { clients, jobs, finding, store, has_swapped_disk, marked, refusals }
     }
 
-    fn report(&mut self, harm: Harm, text: String) {
+    pub fn report(&mut self, harm: Harm, text: String) {
         self.finding.get_or_insert(Finding { harm, text });
     }
 
@@ -301,6 +302,10 @@ impl Judge {
         let is_out = |node: &usize| !sim.serves_clients(*node) || self.marked.contains(node);
         let mut causes = Vec::from_iter(machines.filter(is_out).map(|node| sim.address(node)));
         causes.extend(self.unfinished().filter_map(|job| job.id.clone()));
+        // A step that is done, but has not passed, holds its runbook until somebody accepts it.
+        let holds =
+            |id: &String| self.jobs.iter().any(|it| it.text.contains(&format!("--skip {id}")));
+        causes.extend(self.jobs.iter().filter_map(|job| job.id.clone()).filter(holds));
         causes.retain(|cause| Some(cause.as_str()) != waiting.job());
         // A pause, or the delay after a task was refused.
         causes.extend(["quorate resume", "next try at"].map(String::from));

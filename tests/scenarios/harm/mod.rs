@@ -9,6 +9,7 @@ mod judge;
 mod pairs;
 mod promises;
 mod rows;
+mod runbooks;
 mod script;
 mod search;
 mod sequences;
@@ -61,6 +62,40 @@ fn scripts_of_earlier_findings_do_no_harm() {
                 (Some(_), None) => println!("{report}"),
                 (None, flaw) => assert_eq!(flaw, None, "{report}"),
             }
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs rclone"]
+fn steps_of_runbooks_run_and_are_judged() {
+    let cases = Mutex::new(vec![
+        (
+            "A runs until drain on @1: quorate runbook start flush; restart --node @1; flush\n\
+             A crashes\n\
+             the held step goes on\n\
+             A runs: quorate runbook continue RUNBOOK",
+            "flush; restart --node @1; flush",
+        ),
+        (
+            "A runs: quorate runbook start run --node @1 --command false; snapshot --tag new\n\
+             A follows the hint: quorate runbook continue RUNBOOK --skip JOB",
+            "snapshot --tag new",
+        ),
+        (
+            "the server runs until stop on @1: quorate runbook start restart --node @1; flush\n\
+             the held step goes on",
+            "restart --node @1; flush",
+        ),
+    ]);
+    in_lanes(async || {
+        while let Some((actions, judged)) = { cases.lock().unwrap().pop() } {
+            let script = Script::parse(&format!("3 nodes of Cassandra 5.0.4\n{actions}"));
+            let outcome = Trial::start_patiently(&script).await.finish().await;
+            let report = format!("{}\n{}", outcome.script, outcome.transcript);
+            assert!(outcome.finding.is_none(), "{report}{:?}", outcome.finding);
+            assert_eq!(flaw(&script, &outcome), None, "{report}");
+            assert_eq!(outcome.judged_steps.join("; "), judged, "{report}");
         }
     });
 }

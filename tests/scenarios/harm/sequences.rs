@@ -1,12 +1,15 @@
 //! Seeded sequences of actions. Each seed allows only a few kinds, so that those meet often.
 use super::advice::pick;
-use super::commands::{BACKUP, COMMANDS, DEAD, GONE, prepare};
+use super::commands::{BACKUP, COMMANDS, DEAD, GONE, prepare, verb};
 use super::script::{Action, Actor, EVENTS, Event, Hold, on_node};
 use super::trial::{Outcome, Trial};
 use quorate_fixtures::TestRng;
 
 const CONTROLS: [&str; 5] =
     ["pause JOB", "resume JOB", "cancel JOB", "cancel JOB --kill", "stop JOB"];
+
+const RUNBOOK_CONTROLS: [&str; 3] =
+    ["runbook continue RUNBOOK", "runbook show RUNBOOK", "runbook cancel RUNBOOK"];
 
 const WAYS_DOWN: [&str; 3] = [DEAD, GONE, "A runs: quorate node stop @N"];
 
@@ -19,13 +22,19 @@ struct Mix {
     subject: usize,
     /// How often something happens by hand, for nine other actions.
     event_weight: u64,
+    has_runbooks: bool,
+}
+
+/// Returns `true` for a seed whose sequence begins with a runbook.
+pub fn has_runbooks(seed: u64) -> bool {
+    seed % 10 >= 8
 }
 
 pub async fn run(seed: u64) -> Outcome {
     let random = &mut TestRng(seed);
-    let mut trial = match random.one_in(4) {
+    let mut trial = match !has_runbooks(seed) && random.one_in(4) {
         true => leave_a_node_down(random).await,
-        false => mix_actions(random).await,
+        false => mix_actions(random, has_runbooks(seed)).await,
     };
     trial.follow_advice(random).await;
     trial.finish().await
@@ -45,17 +54,21 @@ async fn leave_a_node_down(random: &mut TestRng) -> Trial {
     trial
 }
 
-async fn mix_actions(random: &mut TestRng) -> Trial {
-    let commands = Vec::from_iter((0..3).map(|_| pick(random, COMMANDS.to_vec()).unwrap()));
+async fn mix_actions(random: &mut TestRng, has_runbooks: bool) -> Trial {
+    let mut allowed = COMMANDS.to_vec();
+    // `par` cannot be a step.
+    allowed.retain(|(line, _)| !has_runbooks || verb(line) != "par");
+    let commands = Vec::from_iter((0..3).map(|_| pick(random, allowed.clone()).unwrap()));
     let mix = Mix {
         lines: commands.iter().map(|(line, _)| *line).collect(),
         events: EVENTS.iter().map(|(event, _)| *event).filter(|_| random.below(5) < 3).collect(),
         actors: [Actor::A, Actor::B]
             .into_iter()
-            .chain(random.one_in(6).then_some(Actor::Server))
+            .chain((has_runbooks || random.one_in(6)).then_some(Actor::Server))
             .collect(),
         subject: random.below(3) as usize,
         event_weight: pick(random, vec![3, 7, 20]).unwrap(),
+        has_runbooks,
     };
     let needs_backup = commands.iter().any(|(_, needs)| needs.contains(&BACKUP));
     let needs = if needs_backup { &[BACKUP][..] } else { &[] };
@@ -74,6 +87,9 @@ impl Mix {
     fn next_action(&self, trial: &mut Trial, random: &mut TestRng) -> Option<Action> {
         let node = if random.one_in(4) { random.below(3) as usize } else { self.subject };
         let (actor, line) = (pick(random, self.actors.clone())?, pick(random, self.lines.clone())?);
+        if self.has_runbooks && (trial.runbooks.is_empty() || random.one_in(3)) {
+            return self.runbook_action(trial, random, actor, node);
+        }
         let running = pick(random, trial.running().map(|it| it.actor).collect());
         Some(match random.below(9 + self.event_weight) {
             0 if actor == Actor::Server => match random.one_in(2) {
@@ -91,5 +107,26 @@ impl Mix {
                 Action::ByHand(*pick(random, possible.collect())?, node)
             }
         })
+    }
+
+    fn runbook_action(
+        &self,
+        trial: &mut Trial,
+        random: &mut TestRng,
+        actor: Actor,
+        node: usize,
+    ) -> Option<Action> {
+        if let Some(book) = trial.runbooks.last().filter(|book| trial.current_step(book).is_some())
+        {
+            let (owner, control) = (book.actor, pick(random, RUNBOOK_CONTROLS.to_vec())?);
+            return match random.one_in(2) {
+                true => trial.new_hint(random),
+                false => Some(Action::Run(owner, control.into(), Hold::Never)),
+            };
+        }
+        let steps = self.lines[random.below(2) as usize..].join("; ");
+        let hold =
+            if random.one_in(3) { Hold::Never } else { Hold::After(random.below(16) as usize) };
+        Some(Action::Run(actor, on_node(&format!("runbook start {steps}"), node), hold))
     }
 }

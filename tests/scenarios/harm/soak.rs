@@ -1,6 +1,6 @@
 //! The long searches, which CI leaves out.
-use super::{pairs, search::Search, try_seeds};
-use quorate_fixtures::test_seeds;
+use super::{pairs, search::Search, sequences::has_runbooks, try_seeds};
+use quorate_fixtures::{env_number, test_seeds};
 use std::{fs, thread};
 use tempfile::NamedTempFile;
 
@@ -19,7 +19,8 @@ fn all_pairs_do_no_harm() {
 #[ignore = "takes 30 minutes"]
 fn fresh_seeds_do_no_harm() {
     let search = Search::new(30 * 60);
-    try_seeds(&search, test_seeds(1_000_000));
+    let only_runbooks = env_number("QUORATE_RUNBOOKS") == Some(1);
+    try_seeds(&search, test_seeds(1_000_000).filter(|seed| !only_runbooks || has_runbooks(*seed)));
     search.conclude();
 }
 

@@ -30,6 +30,26 @@ pub struct HeldStep {
     pub node: usize,
 }
 
+/// A runbook that an actor has tried to start.
+pub struct Runbook {
+    pub actor: Actor,
+    /// `None` until a process has printed it.
+    pub id: Option<String>,
+    /// The id of each step's job.
+    pub jobs: Vec<String>,
+    pub lines: Vec<String>,
+    /// The jobs and clusters that an operator has skipped.
+    pub skipped: Vec<String>,
+    /// The invocations that have started or continued it.
+    pub processes: Vec<usize>,
+    /// Without a server: the index of a process, and that of one part of its output.
+    pub parts: Vec<(usize, usize)>,
+    /// On a server: the step that was last watched.
+    pub watched: Option<usize>,
+    /// The length of the simulator's history at the last look. A new step has begun since.
+    pub history: usize,
+}
+
 /// The end of a trial.
 pub struct Outcome {
     pub script: Script,
@@ -39,6 +59,8 @@ pub struct Outcome {
     pub steps: Vec<(usize, String)>,
     /// The last command line was refused, or has failed.
     pub ends_badly: bool,
+    /// The lines of the runbooks' steps whose promises were judged, in the order of their jobs.
+    pub judged_steps: Vec<String>,
 }
 
 pub struct Trial {
@@ -47,6 +69,7 @@ pub struct Trial {
     /// The actions that have had an effect.
     pub script: Script,
     pub invocations: Vec<Invocation>,
+    pub runbooks: Vec<Runbook>,
     pub held: Option<HeldStep>,
     /// The machines without power.
     pub off: BTreeSet<usize>,
@@ -81,6 +104,7 @@ impl Trial {
             judge: Judge::new(&cluster.env.sim, cluster.store()),
             script: Script { actions: Vec::new(), ..*script },
             invocations: Vec::new(),
+            runbooks: Vec::new(),
             held: None,
             is_patient,
             moved_at: Instant::now(),
@@ -107,10 +131,15 @@ impl Trial {
         self.running().next().is_some() || self.cluster.server.is_some()
     }
 
-    /// Returns a text as a script has it: with names for the nodes, and `JOB` for each job id.
+    /// Returns a text as a script has it: with names for the nodes, `JOB` and `RUNBOOK` for ids.
     pub fn abbreviate(&self, text: &str) -> String {
         let ids = self.invocations.iter().filter_map(Invocation::job);
-        ids.fold(self.cluster.abbreviate(text), |text, id| text.replace(id, "JOB"))
+        let steps = self.runbooks.iter().flat_map(|book| &book.jobs).map(String::as_str);
+        let runbooks = self.runbooks.iter().filter_map(|book| book.id.as_deref());
+        let names =
+            ids.chain(steps).map(|id| (id, "JOB")).chain(runbooks.map(|id| (id, "RUNBOOK")));
+        names
+            .fold(self.cluster.abbreviate(text), |text, (id, name)| text.replace(id, name))
             .replace(" -c prod", "")
     }
 
@@ -125,6 +154,7 @@ impl Trial {
                 let own = self.invocations.iter().rev().filter(|it| it.actor == *actor);
                 let job = own.filter_map(Invocation::job).next().unwrap_or("last");
                 let line = self.cluster.expand(&line.replace("JOB", job));
+                let line = self.expand_runbook(*actor, &line);
                 self.run(*actor, &line, hold).await;
             }
             Action::Follow(actor, wanted) => {
@@ -134,7 +164,8 @@ impl Trial {
             Action::Crash(Actor::Server) => self.cluster.crash_server().await,
             Action::Crash(actor) => {
                 let own = self.invocations.iter_mut().filter(|it| it.actor == *actor);
-                own.for_each(|invocation| drop(invocation.child.start_kill()));
+                own.filter_map(|it| it.process.as_mut())
+                    .for_each(|(child, _)| drop(child.start_kill()));
             }
             Action::Schedule(line) => self.schedule(&self.cluster.expand(line)).await,
             Action::Heal => {
@@ -158,6 +189,7 @@ impl Trial {
             self.settle().await;
         }
         self.script.actions.push(action);
+        self.judge_reported_steps();
         self.judge.check(&self.cluster.env.sim);
     }
 
@@ -175,11 +207,14 @@ impl Trial {
             self.cluster.ensure_server().await;
         }
         self.judge.begin(&self.cluster.env.sim, line);
-        self.spawn_for(actor, line, line)
+        let runbook = self.runbook_of(line);
+        let invocation = self.spawn_for(actor, line, line);
+        invocation.runbook = runbook;
+        invocation
     }
 
     /// Starts a process with these arguments, whose output counts as that of `line`.
-    fn spawn_for(&mut self, actor: Actor, line: &str, arguments: &str) -> &mut Invocation {
+    pub fn spawn_for(&mut self, actor: Actor, line: &str, arguments: &str) -> &mut Invocation {
         let file = self.cluster.home(Actor::A).join(format!("output-{}", self.invocations.len()));
         let command = self.cluster.command(actor, &with_all_events(arguments));
         self.invocations.push(Invocation::spawn(actor, line, command, file));
@@ -190,9 +225,10 @@ impl Trial {
     async fn schedule(&mut self, line: &str) {
         let name = format!("s{}", self.script.actions.len());
         let add = format!("schedule add {name} --cron '@every 365d' --zone UTC");
+        let index = self.invocations.len();
         self.spawn(Actor::Server, &format!("{add} -- {line} -c prod")).await;
         self.settle().await;
-        if self.invocations.last().unwrap().code == Some(0) {
+        if self.invocations[index].code == Some(0) {
             self.judge.begin(&self.cluster.env.sim, line);
             let said =
                 self.cluster.administer(Actor::Server, &format!("schedule run {name}")).await;
@@ -254,29 +290,41 @@ impl Trial {
     /// Reads the new output, and lets the judge see it.
     fn poll(&mut self) {
         for index in 0..self.invocations.len() {
-            if self.invocations[index].code.is_none() {
-                let has_ended = self.invocations[index].poll();
-                self.judge.read(index, &self.invocations[index]);
-                if has_ended {
-                    if !self.invocations[index].had_no_effect() {
-                        self.moved_at = Instant::now();
-                    }
-                    let is_alone = !self.is_busy() && self.held.is_none();
-                    self.judge.end(
-                        &self.cluster.env.sim,
-                        index,
-                        &self.invocations[index],
-                        is_alone,
-                    );
+            let invocation = &mut self.invocations[index];
+            if invocation.code.is_none() && invocation.process.is_some() {
+                if invocation.poll() {
+                    self.complete_watch(index);
                 }
+                self.judge_output(index, false);
             }
+        }
+        self.follow_runbooks();
+    }
+
+    /// Lets the judge see an invocation, and its end. `is_overtaken` says that a later step of its
+    /// runbook has begun to work.
+    pub fn judge_output(&mut self, index: usize, is_overtaken: bool) {
+        let invocation = &self.invocations[index];
+        self.judge.read(index, invocation);
+        if invocation.code.is_some() {
+            if !invocation.had_no_effect() {
+                self.moved_at = Instant::now();
+            }
+            let is_alone = !is_overtaken
+                && self.held.is_none()
+                && self.cluster.server.is_none()
+                && self.running().all(|other| other.shares_runbook_with(invocation));
+            self.judge.end(&self.cluster.env.sim, index, invocation, is_alone);
         }
     }
 
     /// Returns the silence after which the invocation with this index counts as waiting.
     fn silence_of_a_wait(&self, index: usize) -> Duration {
         let invocation = &self.invocations[index];
-        let is_held = |held: &HeldStep| held.index == index && self.sim().is_holding(held.node);
+        let is_held = |held: &HeldStep| {
+            (held.index == index || invocation.shares_runbook_with(&self.invocations[held.index]))
+                && self.sim().is_holding(held.node)
+        };
         let says_so = invocation.says_that_it_waits();
         let says_why = || says_so && self.judge.names_its_cause(self.sim(), invocation);
         match self.held.as_ref().is_some_and(is_held) {
@@ -305,6 +353,7 @@ impl Trial {
             let is_at_rest = |(index, it): (usize, &Invocation)| {
                 let silence = it.silence().min(moved_at.elapsed());
                 it.code.is_some()
+                    || self.waits_for_its_step(it)
                     || it.has_begun() && silence >= self.silence_of_a_wait(index).max(at_least)
             };
             let server_rests = self.cluster.server.is_none() || moved_at.elapsed() >= SILENCES[1];
@@ -320,7 +369,11 @@ impl Trial {
         self.act(Action::Release).await;
         let is_unexplained = |trial: &Self| {
             let mut all = trial.invocations.iter();
-            all.position(|it| it.code.is_none() && !trial.judge.names_its_cause(trial.sim(), it))
+            all.position(|it| {
+                it.code.is_none()
+                    && !trial.waits_for_its_step(it)
+                    && !trial.judge.names_its_cause(trial.sim(), it)
+            })
         };
         for patience in [SILENCES[1] * 2, PATIENCE] {
             if self.judge.finding.is_none() && is_unexplained(&self).is_some() {
@@ -339,10 +392,14 @@ impl Trial {
             self.cluster.abbreviate(&String::from_iter(self.invocations.iter().map(shown)));
         let finding = self.judge.finding.clone();
         let finding = finding.map(|it| Finding { text: self.abbreviate(&it.text), ..it });
+        let is_step = |id: &String| self.runbooks.iter().any(|book| book.jobs.contains(id));
+        let judged = self.judge.jobs.iter().filter(|job| job.is_done && !job.is_disturbed);
+        let judged = judged.filter(|job| job.id.as_ref().is_some_and(is_step));
+        let judged_steps = Vec::from_iter(judged.map(|job| self.abbreviate(&job.line)));
         let (steps, Self { script, cluster, invocations, .. }) = (self.sim().steps(), self);
         let ends_badly = invocations.last().is_some_and(|it| matches!(it.code, Some(1..=3)));
         drop((invocations, cluster.server));
         cluster.env.sim.stop().await.unwrap();
-        Outcome { script, finding, transcript, steps, ends_badly }
+        Outcome { script, finding, transcript, steps, ends_badly, judged_steps }
     }
 }
