@@ -20,8 +20,10 @@ struct Fleet {
 impl Fleet {
     async fn start(is_local: bool) -> Self {
         let env = async |name: &str| {
+            // The seed decides the host ids.
+            let seed = name.bytes().map(u64::from).sum();
             let spec = SimSpec { vnodes: 2, timings: Timings::fast(), ..SimSpec::uniform(1, 1, 1) };
-            TestEnv::from_spec(SimSpec { cluster_name: name.into(), ..spec }).await
+            TestEnv::from_spec(SimSpec { cluster_name: name.into(), seed, ..spec }).await
         };
         let server = ServerEnv::without_cluster(env("unused").await, &[]).await;
         let mut fleet = Self { server, nodes: Vec::new(), is_local };
@@ -146,11 +148,12 @@ async fn every_way_out_of_a_hold_works(fleet: Fleet) {
         fleet.server.wait_for_log("is stopped").await;
     }
     let asks = fleet.run(&format!("runbook show {id}")).await.code(0);
-    let asks = asks.assert_stdout("step 2 on test has stopped");
+    let asks = asks.assert_stdout("step 2 on test has stopped").assert_stdout("--ask 'Go on?'");
     let asks = fleet.follow(&asks, "go on:").await.code(4).assert_stdout("Go on?");
     let failed = fleet.follow(&asks, "go on:").await.code(1).assert_stdout("held by eu");
     let failed = fleet.follow(&failed, "accept it:").await.code(1).assert_stdout("held by us");
-    fleet.follow(&failed, "leave out:").await.code(0).assert_stdout("done, with 4 skipped steps");
+    let done = fleet.follow(&failed, "leave out:").await.code(0);
+    done.assert_stdout("done, with 4 skipped steps").assert_stdout("step 1 on us was left unfin");
     assert_eq!(fleet.ran(), "test-one test-one test-two eu-one eu-two us-one");
 
     // A script that changes halfway runs on no further cluster, and a cancel drops the rest.
@@ -222,6 +225,8 @@ async fn bad_runbook_begins_no_job(fleet: Fleet) {
         ("wait --ask 'Go on?", "open quote"),
         ("delete", "cannot create or delete a cluster"),
         ("upgrade --to 5.0.4 --install-script missing.sh", "missing.sh"),
+        ("wait --ask “Go on?”", "curly quotes"),
+        ("wait \\ \n --for 1s", "a space after a backslash"),
         ("wait", "on cluster test"),
     ] {
         let start = fleet.start_line(&format!("note --text one\n\n{line}\n"), START);
@@ -243,9 +248,10 @@ async fn bad_runbook_begins_no_job(fleet: Fleet) {
     fleet.run("runbook show").await.code(0).assert_stdout("no runbook has been started");
     assert_eq!(fleet.ran(), "");
     let asks = fleet.run(&format!("{start} --confirm eu,us")).await.code(4);
+    fleet.run(&format!("{start} --confirm eu,us")).await.code(3).assert_stderr("the same name");
     // To cancel a step is to cancel its runbook.
     let details = asks.out.split("`quorate show ").last().unwrap().split('`').next().unwrap();
-    fleet.run(&format!("cancel {details}")).await.code(0);
+    fleet.run(&format!("cancel {details}")).await.code(0).assert_stdout("is cancelled too");
     fleet.run("runbook show").await.code(0).assert_stdout("cancelled");
     assert_eq!(fleet.ran(), "test-one");
     fleet.shutdown().await;

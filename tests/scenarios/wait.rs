@@ -67,3 +67,18 @@ async fn operator_waits_and_asks_without_holding_the_queue() {
     operator(&format!("continue {job}")).finish().await.code(0);
     server.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn server_reports_a_check_that_keeps_a_soak_from_ending() {
+    let server = ServerEnv::start(1).await;
+    let sick = server.path("sick");
+    let check = format!("mine=run --command '! test -e {}'", sick.display());
+    server.run(&format!("cluster set prod --no-check --health-check \"{check}\"")).await.code(0);
+    let mut waiting = server.spawn("wait -c prod --for 12h --plain");
+    waiting.wait_for_line("soaking until").await;
+    fs::write(&sick, "").unwrap();
+    server.wait_for_log("is held: its soak does not end until the health check mine passes").await;
+    fs::remove_file(&sick).unwrap();
+    server.wait_for_log("is no longer held").await;
+    server.shutdown().await;
+}

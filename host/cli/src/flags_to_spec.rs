@@ -253,7 +253,8 @@ mod tests {
 
     /// Flags that a spec does not hold: display options, ignored cstar flags, aliases, passwords
     /// and defaults.
-    const FLAGS_NOT_IN_SPEC: [&str; 21] = [
+    const FLAGS_NOT_IN_SPEC: [&str; 22] = [
+        manifest_flags::REASON_ID,
         "dry_run",
         "canary",
         "verbose",

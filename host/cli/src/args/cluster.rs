@@ -154,7 +154,7 @@ pub(crate) enum ClusterVerb {
         #[arg(long)]
         team: bool,
     },
-    /// Waive a server's warning that a cluster has no backup, or no repair, on record
+    /// Waive a server's warning about a missing backup or repair
     Waive {
         /// The cluster's name
         name: String,

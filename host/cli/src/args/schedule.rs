@@ -29,7 +29,7 @@ pub(crate) enum ScheduleVerb {
     Pause(ScheduleName),
     /// Resume a paused schedule
     Resume(ScheduleName),
-    /// Let a schedule by label do all its work on a cluster that got the label later
+    /// Consent to a schedule on a cluster that got its label later
     Consent {
         /// The schedule and the cluster, as its alarm names them
         #[arg(value_name = "SCHEDULE@CLUSTER")]

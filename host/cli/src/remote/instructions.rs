@@ -87,9 +87,14 @@ pub(super) async fn cancel(client: &ApiClient, args: &CancelArgs) -> Result<u8, 
     let is_followed = instruct(client, &task, &body, confirm)?;
     if let Some(step) = task.step.as_ref().filter(|step| step.is_open) {
         let id = &step.runbook;
-        print_line(&with_invoked_name(&format!(
-            "its runbook {id} is cancelled too, on all clusters; see `quorate runbook show {id}`"
-        )));
+        let text = match Task::find(client, task.id())?.step.as_ref().is_some_and(|now| now.is_open)
+        {
+            true => {
+                format!("its runbook {id} is held now, because you may not control all its steps")
+            }
+            false => verbs::cancel::runbook_is_cancelled(id),
+        };
+        print_line(&with_invoked_name(&text));
     }
     // A task that has never begun has no job, and leaves nothing.
     if let Ok(view) = History::read(client, &task).and_then(|history| history.required_view()) {

@@ -64,7 +64,11 @@ pub(super) async fn run(
     match verb {
         RunbookVerb::Start(args) => return start(client, args, commands).await,
         RunbookVerb::Continue { id, skip, detach, show } => {
-            post(client, &path(&id, "/continue"), &RunbookContinuation { skip })?;
+            let jobs = match skip.is_empty() {
+                true => table::choose_jobs(&read(client, &id).map_err(explain)?)?,
+                false => Vec::new(),
+            };
+            post(client, &path(&id, "/continue"), &RunbookContinuation { skip, jobs })?;
             return follow(client, read(client, &id)?, detach, show.output).await;
         }
         RunbookVerb::Show { id: Some(id), format } => {
@@ -121,6 +125,7 @@ async fn start(
             code =
                 more_severe(code, inspection::plan(client, &target, &new.steps[0], true, &show)?);
         }
+        table::print_dry_run_limit(&file, show.output);
         return Ok(code);
     }
     let started = loop {
@@ -152,7 +157,9 @@ fn is_at_rest(runbook: &Runbook) -> bool {
 fn step_state(step: &RunbookStep) -> Option<String> {
     let is_routine = |kind: &str| ["runbook", "starting"].contains(&kind);
     match step.reason.as_ref().filter(|reason| !is_routine(&reason.kind)) {
-        Some(reason) => Some(format!("{}: {}", step.state, cell(&reason.text))),
+        Some(reason) => {
+            Some(format!("{}: {}; see `quorate show {}`", step.state, cell(&reason.text), step.job))
+        }
         None => Some(step.state.clone()).filter(|state| state != "queued" && state != "cancelled"),
     }
 }

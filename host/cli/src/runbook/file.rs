@@ -80,6 +80,16 @@ fn words_of(text: &str) -> Result<Vec<OsString>, EngineError> {
                 "write one command in each line; put the character into quotes if it is text",
             ));
         }
+        let typed = &text[token.span];
+        if typed.starts_with(['‘', '“', '„']) {
+            return Err(
+                EngineError::usage("this line has curly quotes").hint("use ' or \" instead")
+            );
+        }
+        if typed.strip_prefix('\\').is_some_and(|rest| rest.trim().is_empty()) {
+            return Err(EngineError::usage("this line has a space after a backslash")
+                .hint("to continue a command in the next line, end this one with the backslash"));
+        }
         words.push(token.text.into());
     }
     // A line may be pasted from a terminal.

@@ -4,7 +4,7 @@ use super::{
     table::INTERRUPTED,
 };
 use quorate_engine::{EngineError, EngineErrorCode, Session};
-use quorate_fleet::{OpenStep, RunbookOrder, Step, StepEnd, TaskRequest};
+use quorate_fleet::{OpenStep, RunbookOrder, Step, StepEnd, TaskRequest, WorkKind, step_passes};
 use quorate_journal::JobView;
 use quorate_ports::JobId;
 use quorate_rest::{Reason, Runbook, RunbookCluster, RunbookStep};
@@ -24,10 +24,12 @@ async fn job_state(
     };
     let has_doubt =
         view.results.findings().next().is_some() || !view.notes.skipped_nodes().is_empty();
+    let kind = WorkKind::of(&view.definition.command.roles());
+    let passes = step_passes(request, kind, has_partial_result(&view), has_doubt);
     Ok(Some(match view.job.end() {
-        Some(JobEnd::Completed) if request.passes(has_partial_result(&view), has_doubt) => "passed",
+        Some(JobEnd::Completed) if passes => "passed",
         Some(JobEnd::Completed) => "done",
-        _ if view.job.cancelled().is_some() => "cancelled",
+        _ if view.job.cancelled().is_some() || session.is_cancelled(job).await? => "cancelled",
         _ if JobLock::is_held(&session.home, job)? => "running",
         Some(JobEnd::Failed { .. }) => "failed",
         Some(JobEnd::Stopped { .. }) => "stopped",
@@ -61,9 +63,13 @@ async fn read_steps(
             Some(StepEnd::Cancelled) => found.unwrap_or("cancelled"),
             None => found.unwrap_or("queued"),
         };
+        let has_job = match state {
+            "skipped" => session.store.contains(&job).await?,
+            _ => found.is_some() || state == "passed",
+        };
         steps.push(RunbookStep {
             is_open: !record.ends.contains_key(&job.0),
-            has_job: found.is_some() || end == Some(StepEnd::Passed),
+            has_job,
             job: job.0,
             state: state.into(),
             ..RunbookStep::default()

@@ -217,7 +217,8 @@ mod tests {
     fn newer_or_damaged_record_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let home = Home::open(directory.path()).unwrap();
-        for (old, new, cause) in [(":1,", ":2,", "a newer quorate"), ("cancelled", "?", "variant")] {
+        for (old, new, cause) in [(":1,", ":2,", "a newer quorate"), ("cancelled", "?", "variant")]
+        {
             let error = read(&home, &SAMPLE.replacen(old, new, 1)).err().unwrap();
             assert!(error.message.contains(cause), "{error}");
         }

@@ -33,6 +33,15 @@ pub(crate) fn print_plan(file: &RunbookFile<'_>, groups: &[Vec<String>], output:
     }
 }
 
+/// Says what a dry run has not shown.
+pub(crate) fn print_dry_run_limit(file: &RunbookFile<'_>, output: OutputFormat) {
+    if output == OutputFormat::Text && file.lines.len() > 1 {
+        print_text(
+            "\nOnly the first step was planned. Of the others, only the flags were checked.",
+        );
+    }
+}
+
 /// Turns the refusal for protected clusters into one question. Returns those clusters.
 pub(crate) fn ask_consent(refusal: EngineError, name: &str) -> Result<Vec<String>, EngineError> {
     if !prompt::is_interactive() {
@@ -43,7 +52,7 @@ pub(crate) fn ask_consent(refusal: EngineError, name: &str) -> Result<Vec<String
         Some(answer) if answer.trim() == name.trim() => {
             Ok(refusal.at.split(',').map(String::from).collect())
         }
-        Some(_) | None => Err(EngineError::not_started("cancelled; nothing was changed")),
+        Some(_) | None => Err(EngineError::not_started(format!("you did not type {name}"))),
     }
 }
 
@@ -69,24 +78,62 @@ fn state_text(runbook: &Runbook) -> String {
     }
 }
 
+/// Returns the steps whose jobs have stopped, perhaps for a question.
+fn stopped_steps(runbook: &Runbook) -> Vec<(&RunbookCluster, usize, &RunbookStep)> {
+    runbook.steps().filter(|(_, _, step)| step.has_job && step.goes_on_with_runbook()).collect()
+}
+
+fn hold_line(
+    runbook: &Runbook,
+    (cluster, index, step): (&RunbookCluster, usize, &RunbookStep),
+) -> String {
+    let line = cell(runbook.lines.get(index));
+    format!("step {} on {} {}\n  command:   {line}", index + 1, cluster.name, step.hold_text())
+}
+
+/// Returns the stopped jobs that the operator wants to continue. That may answer a question which
+/// leads past a point of no return, so one command never answers several unseen.
+pub(crate) fn choose_jobs(runbook: &Runbook) -> Result<Vec<String>, EngineError> {
+    let mut stopped = stopped_steps(runbook);
+    if prompt::is_interactive() {
+        stopped.retain(|held| {
+            eprint_line(&hold_line(runbook, *held));
+            prompt::confirm("Continue it? [y/N] ")
+        });
+    } else if stopped.len() > 1 {
+        let hint = |(cluster, _, step): &(&RunbookCluster, _, &RunbookStep)| {
+            format!("for {}: `quorate continue {}`", cluster.name, step.job)
+        };
+        let what = format!("{} steps have stopped, and each needs its own decision", stopped.len());
+        return Err(EngineError::not_started(what).hints(stopped.iter().map(hint)));
+    }
+    Ok(stopped.into_iter().map(|(_, _, step)| step.job.clone()).collect())
+}
+
 /// Says why a step holds its runbook, and lists the ways to go on.
 fn hold_lines(
-    id: &str,
-    (cluster, index, step): (&RunbookCluster, usize, &RunbookStep),
+    runbook: &Runbook,
+    held @ (cluster, _, step): (&RunbookCluster, usize, &RunbookStep),
     is_local: bool,
 ) -> Vec<String> {
-    let (job, name) = (&step.job, &cluster.name);
-    let mut lines = vec![format!("step {} on {name} {}", index + 1, step.hold_text())];
+    let (id, job) = (&runbook.id, &step.job);
+    let (mut lines, go_on) =
+        (vec![hold_line(runbook, held)], format!("quorate runbook continue {id}"));
     lines.extend(step.has_job.then(|| format!("  details:   `quorate show {job}`")));
-    if step.goes_on_with_runbook() {
-        lines.push(format!("  go on:     `quorate runbook continue {id}`"));
+    if step.goes_on_with_runbook() && step.has_job && stopped_steps(runbook).len() > 1 {
+        lines.push(format!("  go on:     `quorate continue {job}`"));
+    } else if step.goes_on_with_runbook() {
+        lines.push(format!("  go on:     `{go_on}`"));
     } else if step.state == "failed" {
-        let then =
-            if is_local { format!(", then `quorate runbook continue {id}`") } else { "".into() };
+        let then = if is_local { format!(", then `{go_on}`") } else { String::new() };
         lines.push(format!("  try again: `quorate continue {job} --retry-failed`{then}"));
     }
-    lines.push(format!("  accept it: `quorate runbook continue {id} --skip {job}`"));
-    lines.push(format!("  leave out: `quorate runbook continue {id} --skip {name}`"));
+    let warning = "but only if the cluster is sound: its later steps and repairs then begin";
+    lines.push(format!("  accept it: `{go_on} --skip {job}`, {warning}"));
+    lines.push(format!("  leave out: `{go_on} --skip {}`", cluster.name));
+    lines.push(format!(
+        "  give up:   `quorate runbook cancel {id}`; a changed file needs a new start"
+    ));
     lines
 }
 
@@ -112,8 +159,13 @@ fn runbook_text(runbook: &Runbook, is_local: bool) -> String {
     lines.extend(runbook.request_reason.iter().map(|reason| format!("reason: {reason}")));
     lines.push(titled_table(titles, runbook.clusters.iter().filter_map(row)));
     for held in runbook.steps().filter(|(_, _, step)| step.holds()).take(MAX_HOLDS) {
-        lines.extend(hold_lines(id, held, is_local));
+        lines.extend(hold_lines(runbook, held, is_local));
     }
+    let skipped = runbook.steps().filter(|(_, _, step)| step.state == "skipped" && step.has_job);
+    lines.extend(skipped.map(|(cluster, index, step)| {
+        let place = format!("step {} on {}", index + 1, cluster.name);
+        format!("warning: {place} was left unfinished or in doubt; see `quorate show {}`", step.job)
+    }));
     lines.extend(approval_line(runbook));
     if runbook.state == INTERRUPTED {
         lines.push(format!("no process runs it; go on with `quorate runbook continue {id}`"));
@@ -159,7 +211,14 @@ pub(crate) fn print_cancelled(runbook: &Runbook) {
     });
     for (cluster, index, RunbookStep { job, state, .. }) in left {
         let (command, name) = (command_of(runbook, index), &cluster.name);
-        print_text(&format!("{command} on {name} stays as it is ({state}): `quorate show {job}`"));
+        print_text(&match state.as_str() {
+            "failed" | "stopped" => {
+                format!("{command} on {name} stays as it is ({state}); see `quorate show {job}`")
+            }
+            _ => format!(
+                "{command} on {name} has begun, and goes on; to end it: `quorate stop {job}`"
+            ),
+        });
     }
 }
 

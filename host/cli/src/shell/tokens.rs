@@ -20,7 +20,7 @@ pub(crate) struct Token {
     /// The text without its quotes.
     pub(crate) text: String,
     /// The bytes of the line that it was made from.
-    pub(super) span: Range<usize>,
+    pub(crate) span: Range<usize>,
     /// The line ends inside its quotes, or after a backslash.
     pub(crate) is_unfinished: bool,
 }

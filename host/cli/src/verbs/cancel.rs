@@ -3,6 +3,7 @@ use crate::{
     args::CancelArgs,
     control::job_handle::JobHandle,
     invoked_name::with_server_flag,
+    runbook::local_progress,
     ui::stdout_stderr::{eprint_line, print_line},
 };
 use quorate_engine::{EngineError, InstructionDelivery};
@@ -26,10 +27,23 @@ pub(crate) async fn cancel(args: &CancelArgs) -> Result<u8, EngineError> {
         unconfirmed_node_lines(&handle.view().await?).iter().for_each(|line| print_line(line));
     }
     print_leftovers(&handle.view().await?);
+    if let Some(id) = handle.session.home.unfinished_runbook_of(job)
+        && local_progress::read(&handle.session, id).await?.1.state == "cancelled"
+    {
+        print_line(&with_server_flag(&runbook_is_cancelled(id)));
+    }
     if args.kill && response == InstructionDelivery::Followed {
         print_killed_nodes(&handle.session.wait_until_released(job).await?);
     }
     Ok(0)
+}
+
+/// Returns the message for a runbook that has ended with one of its jobs.
+pub(crate) fn runbook_is_cancelled(id: &str) -> String {
+    format!(
+        "its runbook is cancelled too, on all clusters, even if you reopen the job; see `quorate \
+         runbook show {id}`"
+    )
 }
 
 /// Says what the job leaves on the nodes, in its command's words.

@@ -22,8 +22,8 @@ use quorate_engine::{
     current_operator, runbook_consent_error,
 };
 use quorate_fleet::{
-    StepEnd, TaskRequest, cannot_skip_first_step, cannot_skip_running_step, changed_since_start,
-    check_runbook, check_same_plugins, nothing_to_skip, takes_file,
+    StepEnd, TaskRequest, already_started, cannot_skip_first_step, cannot_skip_running_step,
+    changed_since_start, check_runbook, check_same_plugins, nothing_to_skip, takes_file,
 };
 use quorate_ports::{Clock as _, StoreError};
 use quorate_rest::{Runbook, RunbookCluster, RunbookStep};
@@ -46,7 +46,9 @@ pub(crate) async fn runbook(
         RunbookVerb::Continue { id, skip, show, .. } => {
             let _lock = lock(session, &id)?;
             skip_steps(session, &id, &skip).await?;
-            return run(session, &id, skip.is_empty(), &show).await;
+            let resumes = skip.is_empty()
+                && !table::choose_jobs(&local_progress::read(session, &id).await?.1)?.is_empty();
+            return run(session, &id, resumes, &show).await;
         }
         RunbookVerb::Show { id: Some(id), format } => {
             table::print_runbook(&local_progress::read(session, &id).await?.1, format.output, true);
@@ -138,6 +140,23 @@ async fn check_cluster(
     Ok(needs_consent)
 }
 
+/// Refuses a second start of a runbook, whose steps would mix with those of the first.
+async fn check_is_new(
+    session: &Session,
+    name: &str,
+    clusters: &[String],
+) -> Result<(), EngineError> {
+    for (id, _) in local_record::stored_ids(&session.home)?.iter().filter(|(_, ended)| !ended) {
+        let (_, other) = local_progress::read(session, id).await?;
+        let mut open = other.steps().filter(|(_, _, step)| step.is_open && other.name == name);
+        if let Some((cluster, ..)) = open.find(|(cluster, ..)| clusters.contains(&cluster.name)) {
+            let refusal = already_started(id, &cluster.name);
+            return Err(EngineError::not_started(refusal.message).hint(refusal.hint));
+        }
+    }
+    Ok(())
+}
+
 async fn start(
     session: &Session,
     args: RunbookStartArgs,
@@ -163,6 +182,7 @@ async fn start(
     }
     let groups = select_groups(&args, &labels)?;
     check_runbook(&file.name, file.lines.len(), &groups).map_err(usage_error)?;
+    check_is_new(session, &file.name, &groups.concat()).await?;
     let (mut lines, mut unconfirmed) = (Vec::new(), Vec::new());
     for line in &file.lines {
         lines.push(pin(session, line).await.map_err(|error| at_line(error, &line.location))?);
@@ -180,6 +200,7 @@ async fn start(
             code =
                 more_severe(code, plan(spec, true, Passwords::default(), args.show.clone()).await?);
         }
+        table::print_dry_run_limit(&file, args.show.output);
         return Ok(code);
     }
     let mut confirm = args.confirm;

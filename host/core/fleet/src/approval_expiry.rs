@@ -7,7 +7,7 @@ use crate::{
     fleet::Fleet,
     queue::windows_of,
     record::Record,
-    runbook_order::{OpenStep, RunbookOrders},
+    runbook_order::RunbookOrders,
     task::{Task, TaskChange},
 };
 use std::cell::LazyCell;
@@ -19,18 +19,17 @@ impl Fleet {
     /// Returns the records that give unused approvals their end, and that withdraw them after it.
     pub(crate) fn approval_records(&self, now: u64) -> Vec<Record> {
         let orders = LazyCell::new(|| RunbookOrders::new(self.tasks.values()));
-        // A cluster that has not begun can lose its turn again, to another of its group.
-        let has_turn = |task: &Task| {
-            task.canary.is_none()
-                && OpenStep::of(task)
-                    .is_none_or(|open| open.is_under_way() && orders.wait_of(task).is_none())
-        };
+        let has_turn = |task: &Task| task.canary.is_none() && orders.wait_of(task).is_none();
         let change = |task: &Task| match task.approvals.lasts_until() {
-            Some(_) => task.has_expired_approval(now).then_some(TaskChange::ApprovalExpired),
+            Some(until) if now < until => None,
+            Some(_) if has_turn(task) => Some(TaskChange::ApprovalExpired),
+            // Another cluster of its runbook has taken the turn. Recording that at once would give
+            // all waiting clusters two records whenever one begins.
+            Some(_) => Some(TaskChange::ApprovalLasts(None)),
             None if has_turn(task) => {
                 let opens = windows_of(self.clusters.get(&task.cluster)?, task).next_open(now);
                 let until = opens.unwrap_or(now).max(now) + APPROVAL_LIFETIME_MS;
-                Some(TaskChange::ApprovalLasts(until))
+                Some(TaskChange::ApprovalLasts(Some(until)))
             }
             None => None,
         };

@@ -114,13 +114,13 @@ pub use runbook_limits::{
 };
 pub use runbook_order::{OpenStep, RunbookOrder, StepWait};
 pub use runbooks::{
-    RunbookCluster, RunbookLine, RunbookSubmission, cannot_skip_first_step,
+    RunbookCluster, RunbookLine, RunbookSubmission, already_started, cannot_skip_first_step,
     cannot_skip_running_step, goes_on_with_runbook, nothing_to_skip,
 };
 pub use schedule::{Overlap, Schedule, ScheduleSpec};
 pub use task::{
     Approval, ApprovalState, Deferral, Halt, Needs, Parking, Phase, Recovery, Step, StepEnd,
-    TASK_STATES, Task, TaskChange, TaskError, TaskResult, TaskState, WorkKind,
+    TASK_STATES, Task, TaskChange, TaskError, TaskResult, TaskState, WorkKind, step_passes,
 };
 pub use task_control::Submission;
 pub use timing::{Timing, parse_period};

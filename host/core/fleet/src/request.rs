@@ -353,12 +353,6 @@ impl TaskRequest {
         [&self.host, &self.dc_filter, &self.rack, &self.except].into_iter().all(Vec::is_empty)
     }
 
-    /// Returns `true` if a job of this request that is done passes as a step. `has_doubt` stands
-    /// for findings and skipped nodes. A request for some nodes asks for a partial result.
-    pub fn passes(&self, is_partial: bool, has_doubt: bool) -> bool {
-        !has_doubt && !(is_partial && self.selects_all_nodes())
-    }
-
     /// Returns the command line of this request, without the cluster, in released spellings.
     pub fn command_line(&self) -> String {
         self.command_line_for(None)

@@ -83,8 +83,18 @@ impl Fleet {
         let (mut tasks, mut numbers) = (Vec::new(), self.task_numbers());
         let (runbook, count) = (id_of(numbers.next(now)), lines.len() as u32);
         let common = Step { runbook, name, parallel, count, ..Step::default() };
+        let namesakes = self.tasks.values().filter_map(|task| {
+            Some((
+                &task.cluster,
+                &task.open_step().filter(|step| step.name == common.name)?.runbook,
+            ))
+        });
+        let namesakes = BTreeMap::from_iter(namesakes);
         for RunbookCluster { name, group, needs, has_consent } in clusters {
             let cluster = self.cluster_for(caller, &name)?;
+            if let Some(runbook) = namesakes.get(&name) {
+                return Err(already_started(runbook, &name));
+            }
             self.check_room(&name, lines.len())?;
             for ((index, line), needs) in (1..).zip(&lines).zip(needs) {
                 let confirm = Vec::from_iter(has_consent.then(|| name.clone()));
@@ -192,15 +202,23 @@ impl Fleet {
         Ok(ends.into_values().collect())
     }
 
-    /// Returns the stopped steps of a runbook, and those that could not begin, as they enter their
-    /// queues again.
+    /// Returns steps that hold a runbook as they enter their queues again: those without a job, and
+    /// the stopped ones among `jobs`. A job may have stopped for a question, so it must be named.
     ///
     /// # Errors
     /// The caller may not continue one of them.
-    pub fn continue_runbook(&self, caller: &Token, runbook: &str) -> Result<Vec<Task>, Refusal> {
+    pub fn continue_runbook(
+        &self,
+        caller: &Token,
+        runbook: &str,
+        jobs: &[String],
+    ) -> Result<Vec<Task>, Refusal> {
         let steps = self.controlled_steps(caller, runbook)?;
         steps.iter().try_for_each(|task| self.check_runbook_history(task))?;
-        let held = steps.into_iter().filter(|task| goes_on_with_runbook(task.result, task.has_job));
+        let held = steps.into_iter().filter(|task| {
+            goes_on_with_runbook(task.result, task.has_job)
+                && (!task.has_job || jobs.contains(&task.id))
+        });
         held.map(|task| self.continue_task(caller, task, ContinueOptions::default())).collect()
     }
 
@@ -238,6 +256,13 @@ impl Fleet {
         let steps = task.open_step().into_iter().flat_map(|step| self.open_steps(&step.runbook));
         steps.map(|task| close(task, StepEnd::Cancelled)).collect()
     }
+}
+
+/// Returns the refusal to start a runbook on a cluster on which one of its name is unfinished.
+pub fn already_started(runbook: &str, cluster: &str) -> Refusal {
+    let message = format!("runbook {runbook} has the same name, and is unfinished on {cluster}");
+    let hint = format!("go on with that one, or first run `quorate runbook cancel {runbook}`");
+    Refusal::conflict("already-started", message, &hint)
 }
 
 /// Returns the refusal of a name that is no open step of a runbook, and no cluster with one.

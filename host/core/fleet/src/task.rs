@@ -40,6 +40,18 @@ impl WorkKind {
     }
 }
 
+/// Returns `true` if a job that is done passes as a step. `has_doubt` stands for findings and
+/// skipped nodes. A repair or a backup of some nodes is partial on purpose. An upgrade of some
+/// nodes is too, but leaves no sound cluster.
+pub fn step_passes(
+    request: &TaskRequest,
+    kind: WorkKind,
+    is_partial: bool,
+    has_doubt: bool,
+) -> bool {
+    !has_doubt && (!is_partial || kind != WorkKind::Other && !request.selects_all_nodes())
+}
+
 /// What a task needs of its cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Needs {
@@ -154,8 +166,9 @@ pub struct Deferral {
 pub enum TaskChange {
     /// A second operator approved it.
     Approved,
-    /// Its approval expires at this time, unless its job exists by then.
-    ApprovalLasts(u64),
+    /// Its approval expires at this time, unless its job exists by then. With `None`, it has lost
+    /// its turn in a runbook, so no time runs.
+    ApprovalLasts(Option<u64>),
     /// Its approval has expired, so it needs another.
     ApprovalExpired,
     /// Its runbook no longer waits for it. If it has not begun, it never will.

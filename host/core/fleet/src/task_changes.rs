@@ -1,7 +1,7 @@
 //! Applies a recorded change to a task.
 use crate::{
     request::ContinueOptions,
-    task::{Halt, Phase, Recovery, StepEnd, Task, TaskChange, TaskError, TaskResult},
+    task::{Halt, Phase, Recovery, StepEnd, Task, TaskChange, TaskError, TaskResult, step_passes},
 };
 
 impl Task {
@@ -9,7 +9,7 @@ impl Task {
     pub fn apply(&mut self, change: &TaskChange, at: u64) {
         match change {
             TaskChange::Approved => self.approvals.approve(),
-            TaskChange::ApprovalLasts(until) => self.approvals.set_lasts_until(Some(*until)),
+            TaskChange::ApprovalLasts(until) => self.approvals.set_lasts_until(*until),
             TaskChange::ApprovalExpired => self.approvals.expire(),
             TaskChange::StepClosed(end) => self.close_step(*end, at),
             TaskChange::MovedToFront(position) => {
@@ -71,8 +71,9 @@ impl Task {
                 };
             }
             TaskChange::Ended { result, error, is_partial, has_skipped_nodes, has_findings } => {
+                let has_doubt = *has_skipped_nodes || *has_findings;
                 if *result == TaskResult::Done
-                    && self.request.passes(*is_partial, *has_skipped_nodes || *has_findings)
+                    && step_passes(&self.request, self.needs.kind, *is_partial, has_doubt)
                     && let Some(step) = &mut self.step
                 {
                     step.end.get_or_insert(StepEnd::Passed);

@@ -144,7 +144,7 @@ impl Fleet {
     }
 
     /// Stops or cancels a task. One that has a run in progress ends when its nodes have finished.
-    /// To cancel a step also cancels its runbook.
+    /// To cancel a step also cancels its runbook, if the caller may do that.
     ///
     /// # Errors
     /// It has already ended in that way.
@@ -161,7 +161,12 @@ impl Fleet {
         match (task.phase, halt) {
             (Phase::Running, _) => {}
             (Phase::Waiting, _) if task.recovery.is_needed() => {}
-            (Phase::Blocked, Halt::Cancel) if task.result == Some(TaskResult::Done) => {}
+            (Phase::Blocked, Halt::Cancel)
+                if let Some(step) = task.open_step()
+                    && task.result == Some(TaskResult::Done) =>
+            {
+                return self.cancel_runbook(caller, &step.runbook);
+            }
             (Phase::Waiting, _) | (Phase::Blocked, Halt::Cancel) => changes.push(end),
             (Phase::Ended, Halt::Cancel) if !is_settled => {
                 // It has left the fleet, and enters it only for this change.
@@ -174,8 +179,9 @@ impl Fleet {
             (Phase::Ended, _) => return Err(wrong_state(task, "end", "see `quorate jobs`")),
         }
         let mut records = self.with_canary_effects(task, changes);
-        if halt == Halt::Cancel {
-            records.extend(self.cancel_runbook_of(task));
+        if let Some(step) = task.open_step().filter(|_| halt == Halt::Cancel) {
+            // Without the rights for all its steps, the cancelled one only holds the runbook.
+            records.extend(self.cancel_runbook(caller, &step.runbook).into_iter().flatten());
         }
         Ok(records)
     }

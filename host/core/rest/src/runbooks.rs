@@ -49,6 +49,9 @@ pub struct RunbookContinuation {
     /// Jobs to accept as they are, and clusters to leave out. With any, no step is queued again.
     #[serde(default, skip_serializing_if = "crate::is_default")]
     pub skip: Vec<String>,
+    /// The stopped jobs that continue. Steps without a job always do.
+    #[serde(default, skip_serializing_if = "crate::is_default")]
+    pub jobs: Vec<String>,
 }
 
 /// An approval of several steps.

@@ -8,7 +8,7 @@ use crate::{
 /// quorate's verbs that reach no cluster, or name it in another way. All commands take a cluster.
 const VERBS_WITHOUT_CLUSTER: &str = "audit cancel check-in cleanup-jobs cluster completions \
     continue demo explain findings help jobs login logout logs machines man pause plugin queue \
-    resume schedule serve server set shell show skip stop suspend token watch";
+    resume runbook schedule serve server set shell show skip stop suspend token watch";
 
 /// Returns `true` if a line, without the program's name, works on the nodes of a cluster.
 pub fn works_on_cluster(line: &str) -> bool {

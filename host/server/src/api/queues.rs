@@ -37,15 +37,6 @@ fn check_all_commands(token: &Token) -> Result<(), Refusal> {
     Err(Refusal::forbidden("command-not-allowed", message, "ask an admin for another token"))
 }
 
-pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
-    let is_line =
-        !reason.contains(char::is_control) && reason.chars().count() <= rest::MAX_REASON_CHARS;
-    match is_line && !reason.trim().is_empty() {
-        true => Ok(()),
-        false => Err(Refusal::invalid("reason", "expected one line of at most 500 characters")),
-    }
-}
-
 pub(super) async fn suspend(call: Call) -> Result<Reply, Problem> {
     check_all_commands(&call.token)?;
     let cluster = call.cluster()?.name;

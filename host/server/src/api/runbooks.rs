@@ -130,12 +130,12 @@ async fn change(
 }
 
 pub(super) async fn continue_runbook(call: Call) -> Result<Reply, Problem> {
-    let rest::RunbookContinuation { skip } = call.json()?;
+    let rest::RunbookContinuation { skip, jobs } = call.json()?;
     change(&call, move |fleet, token, id| {
         if !skip.is_empty() {
             return fleet.skip_steps(token, id, &skip);
         }
-        let tasks = fleet.continue_runbook(token, id)?;
+        let tasks = fleet.continue_runbook(token, id, &jobs)?;
         Ok(tasks.into_iter().map(|task| Record::TaskQueued(Box::new(task))).collect())
     })
     .await

@@ -1,5 +1,5 @@
 //! Routes that waive a cluster's warning of a missing backup or repair.
-use super::{call::Call, queues::check_reason};
+use super::{call::Call, tasks::check_reason};
 use crate::{http::reply::Reply, problem::Problem};
 use quorate_fleet::{Duty, DutyChange, Record, Refusal, Waiver};
 use quorate_rest::NewWaiver;

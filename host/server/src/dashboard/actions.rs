@@ -138,7 +138,7 @@ async fn control_runbook(sent: &Submission<'_>, id: &str, verb: &str) -> Result<
     let request = api_request("POST", &["runbooks", id, verb], "");
     let skip = Vec::from_iter(sent.context.query.all("skip").map(String::from));
     match verb {
-        "continue" => sent.call(request, &RunbookContinuation { skip }).await?,
+        "continue" => sent.call(request, &RunbookContinuation { skip, jobs: Vec::new() }).await?,
         "cancel" => sent.call(request, &Object {}).await?,
         _ => return Err(unknown_verb()),
     };

@@ -88,7 +88,8 @@ fn changed(id: &str, change: &TaskChange) -> Event {
     let (name, audience, text) = match change {
         TaskChange::Approved => ("task-approved", Log, "is approved".into()),
         TaskChange::ApprovalLasts(until) => {
-            ("task-changed", Audit, format!("is approved until {} UTC", date_time(*until)))
+            let end = until.map_or("its turn".into(), |until| format!("{} UTC", date_time(until)));
+            ("task-changed", Audit, format!("is approved until {end}"))
         }
         TaskChange::ApprovalExpired => {
             let text = format!("has not used its approval in time; see `quorate show {id}`");

@@ -9,11 +9,12 @@ use std::{
 };
 
 /// The kinds of events that webhooks get.
-const EVENT_KINDS: &str = "alarm approval-needed audit-archived backup-alarm backup-unscheduled \
-    blind breaker check-alarm check-in cluster-deleted cluster-state drill-alarm finding \
-    finding-ended finding-failed finding-queued leader-elected leader-ended overdue repair-alarm \
-    restore-reviewed rolled-back rule-demoted server-alarm server-restored server-started slot \
-    suspended suspension-ended task-ended task-held task-not-recovered";
+const EVENT_KINDS: &str = "alarm approval-expired approval-needed audit-archived backup-alarm \
+    backup-unscheduled blind breaker check-alarm check-in cluster-deleted cluster-state \
+    drill-alarm finding finding-ended finding-failed finding-queued leader-elected leader-ended \
+    overdue repair-alarm restore-reviewed rolled-back rule-demoted schedule-alarm server-alarm \
+    server-restored server-started slot suspended suspension-ended task-ended task-held \
+    task-not-recovered";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -25,7 +26,11 @@ fn is_event_kind(name: &str) -> bool {
     EVENT_KINDS.split(' ').any(|kind| kind == name)
 }
 
-fn check_filter(WebhookFiles { labels, events, .. }: &WebhookFiles) -> Result<(), String> {
+fn check_filter(files: &WebhookFiles) -> Result<(), String> {
+    let WebhookFiles { url, secret, labels, events } = files;
+    if [url, secret].iter().any(|path| path.as_os_str().is_empty()) {
+        return Err("url-file or secret-file is empty; give the name of a file".into());
+    }
     check_labels(labels).map_err(|refusal| refusal.to_string())?;
     let Some(events) = events else { return Ok(()) };
     match events.iter().find(|name| !is_event_kind(name)) {
@@ -102,6 +107,7 @@ mod tests {
                 "webhook 1: events: \"alarms\" is unknown; the kinds are alarm ",
             ),
             ("events = []", "events is empty"),
+            ("[[webhook]]\nurl-file = ''\nsecret-file = 'a'", "webhook 2: url-file or secret"),
             ("labels = { team = 'a b' }", "webhook 1: labels: expected 1 to 64 letters"),
             ("labels = 'team=a'", "line 4: invalid type"),
             ("label = { team = 'a' }", "unknown field `label`"),
@@ -120,6 +126,7 @@ mod tests {
             include_str!("../json/events.rs"),
             include_str!("../json/healing_events.rs"),
             include_str!("../json/lifecycle_events.rs"),
+            include_str!("../json/member_events.rs"),
             include_str!("alarm_posts.rs"),
         );
         for kind in EVENT_KINDS.split(' ') {

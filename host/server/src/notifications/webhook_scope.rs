@@ -35,6 +35,7 @@ fn alarm_state(event: &rest::Event) -> Option<(String, bool)> {
         "repair-alarm" => (kind, "", is_set("overdue") || is_set("due")),
         "backup-alarm" | "drill-alarm" => (kind, "", is_set("overdue")),
         "overdue" => (kind, text("schedule"), is_set("overdue")),
+        "schedule-alarm" => (kind, text("schedule"), is_set("raised")),
         "check-alarm" => (kind, text("check"), text("change") == "raised"),
         "task-held" | "task-ended" => ("task-held", text("task"), is_set("held")),
         "finding" | "finding-ended" => ("finding", text("finding"), kind == "finding"),

@@ -3,6 +3,7 @@ use super::{clients::ServerClient, specs};
 use crate::{problem::Problem, state::State};
 use quorate_fleet::{Cluster, Task};
 use quorate_rest as rest;
+use quorate_schedule::CqlPortState;
 use quorate_views::counted;
 use serde_json::Value;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -29,9 +30,11 @@ fn health_text(state: &State, cluster: &Cluster) -> String {
         let name = health.map_or("not probed yet", |health| health.state.as_str());
         by_state.entry(name).or_default().push(&node.address);
     }
-    let describe = |(name, nodes): (&&str, &Vec<&str>)| match *name {
-        "up" => format!("{} of {} up", nodes.len(), counted(cluster.nodes.len(), "node")),
-        _ => format!("{name}: {}", some_names(nodes)),
+    let describe = |(name, nodes): (&&str, &Vec<&str>)| match () {
+        () if *name == CqlPortState::Up.as_str() => {
+            format!("{} of {} up", nodes.len(), counted(cluster.nodes.len(), "node"))
+        }
+        () => format!("{name}: {}", some_names(nodes)),
     };
     let mut parts = Vec::from_iter(by_state.iter().map(describe));
     if let Some(problem) = state.live.ring_errors.lock().get(&cluster.name) {
@@ -55,7 +58,7 @@ async fn plan(state: Arc<State>, cluster: Cluster, task: Task) -> Result<rest::P
     for stage in list(&json["stages"]) {
         let (name, impact) = (text(&stage["name"]), text(&stage["impact"]));
         if let Some(widest) = list(&stage["waves"]).iter().map(|wave| list(wave).len()).max() {
-            targets += &format!("; stage {name} (impact {impact}): up to {widest} at a time");
+            targets += &format!("; stage {name} ({impact}): up to {widest} at a time");
         }
         if let Some(loss) = stage["no_way_back"].as_str() {
             warnings.push(format!("stage {name} cannot be undone: {loss}"));

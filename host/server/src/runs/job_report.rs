@@ -39,6 +39,15 @@ pub(super) fn excused_ms(view: &JobView, node: NodeId) -> u64 {
 /// Describes the nodes for which the job has waited too long, with the way out. Returns the node
 /// that the text is about too; `None` if there is none.
 pub(super) fn long_hold(view: &JobView, now: u64) -> Option<(NodeId, String)> {
+    // A failed check begins a soak again, so that one may never end, and no node waits in it.
+    if let Some(problem) = view.job.soaks_until().and(view.job.check_problem()) {
+        let (name, job) = (&problem.name, &view.definition.job);
+        let text = format!("its soak does not end until the health check {name} passes");
+        return Some((
+            *view.definition.targets.first()?,
+            format!("{text}; see `quorate show {job}`"),
+        ));
+    }
     let mut nodes = view.notices.long_held_nodes(now);
     // The nodes that wait for their start usually wait for those at work.
     nodes.sort_by_key(|node| !is_at_work(view, *node));

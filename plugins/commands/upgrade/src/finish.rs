@@ -40,6 +40,7 @@ pub(crate) fn settle(
         return Err(Failure::new("mixed", what));
     }
     node.warn("the cluster still has mixed versions: run a new job for the other nodes");
+    node.note(quorate_sdk::ResultNote::Partial { text: what.clone() });
     Ok(Outcome::done(what))
 }
 

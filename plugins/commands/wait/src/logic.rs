@@ -6,7 +6,7 @@ use quorate_sdk::{
 
 const BEGIN: &str = "begin";
 const ELAPSED: &str = "elapsed";
-const ANSWERED: &str = "answered";
+const QUESTION: &str = "question";
 
 /// The host's limits for a stage's soak and for its texts.
 const MAX_WAIT_MS: u64 = 365 * 86_400_000;
@@ -27,7 +27,7 @@ pub fn manifest() -> Manifest {
             argument("for", ArgumentKind::Duration, "Wait this long; with --ask, ask afterwards"),
             ask,
         ],
-        lighter_stages: [BEGIN, ELAPSED, ANSWERED].map(Into::into).into(),
+        lighter_stages: [BEGIN, ELAPSED, QUESTION].map(Into::into).into(),
         cluster_parallel: true,
         help: CommandHelp::new(HelpGroup::Measure, 87, &examples).with_labels(&labels),
         no_canary: Some("it changes nothing".into()),
@@ -70,7 +70,7 @@ pub fn plan(context: &PlanContext) -> Result<PlanDocument, Failure> {
     }
     if let Some(text) = question {
         let pause = Some(text.into());
-        stages.push(Stage { pause, ..checked_stage(ANSWERED, "Go on after the answer") });
+        stages.push(Stage { pause, ..checked_stage(QUESTION, "Go on after the answer") });
     }
     Ok(PlanDocument { stages })
 }
@@ -83,7 +83,7 @@ pub fn run<H: Host>(node: &Node<H>, _: &Args) -> Result<Outcome, Failure> {
     match node.context().stage.as_str() {
         BEGIN => Ok(Outcome::done("the wait has begun")),
         ELAPSED => Ok(Outcome::done("the time is over")),
-        ANSWERED => Ok(Outcome::done("the question is answered")),
+        QUESTION => Ok(Outcome::done("the question is answered")),
         other => Err(Failure::unknown_stage(other)),
     }
 }

@@ -87,7 +87,25 @@ fn approval_of_a_step_counts_from_its_turn() {
     advance(&mut fleet, START);
     advance(&mut fleet, START + 9 * DAY);
     end_run(&mut fleet, &steps[0], DONE);
-    let lasts = Record::task(&fleet.tasks[&steps[1]], TaskChange::ApprovalLasts(START + 10 * DAY));
+    let lasts =
+        Record::task(&fleet.tasks[&steps[1]], TaskChange::ApprovalLasts(Some(START + 10 * DAY)));
     assert_eq!(fleet.tick(START + 9 * DAY, &LIMITS), [lasts]);
     assert_eq!(advance(&mut fleet, START + 9 * DAY), steps[1..]);
+}
+
+#[test]
+fn approval_of_a_first_step_expires_only_in_its_turn() {
+    for is_passed_by_another in [true, false] {
+        let mut fleet = fleet_of(&["a", "b"]);
+        suspend(&mut fleet, START + 9 * DAY);
+        let mut book = runbook(&[("restart", DISRUPTIVE)], &[("a", 1), ("b", 1)]);
+        book.lines[0].request.force = true;
+        let (_, steps) = start_runbook(&mut fleet, &ann(), book);
+        steps[..=usize::from(is_passed_by_another)]
+            .iter()
+            .for_each(|id| approve(&mut fleet, id, 1));
+        advance(&mut fleet, START);
+        advance(&mut fleet, START + 2 * DAY);
+        assert_eq!(fleet.tasks[&steps[0]].pending_approval().is_none(), is_passed_by_another);
+    }
 }

@@ -156,7 +156,7 @@ impl Case<'_> {
             group += u32::from(self.random.one_in(3));
         }
         let (mut book, parallel) = (runbook(&lines, &clusters), 1 + self.random.below(2) as usize);
-        book.parallel = parallel as u32;
+        (book.parallel, book.name) = (parallel as u32, self.steps.len().to_string());
         let tasks = self.fleet.submit_runbook(&admin(), book, self.now).unwrap();
         let places = clusters.iter().flat_map(|place| std::iter::repeat_n(place, lines.len()));
         for (task, (cluster, group)) in tasks.iter().zip(places) {
@@ -234,7 +234,9 @@ impl Case<'_> {
                 self.set_progress(id, Progress::Waits);
             }
             _ => {
-                for task in fleet.continue_runbook(caller, &runbook).ok()? {
+                for task in
+                    fleet.continue_runbook(caller, &runbook, std::slice::from_ref(id)).ok()?
+                {
                     self.set_progress(&task.id, Progress::Waits);
                     self.write([queued(task)]);
                 }
@@ -287,7 +289,7 @@ impl Case<'_> {
                     self.drop_steps(|id, _| id == task.id);
                 }
                 (_, Some(step)) => {
-                    for task in self.fleet.continue_runbook(&admin(), &step.runbook).unwrap() {
+                    for task in self.fleet.continue_runbook(&admin(), &step.runbook, &[]).unwrap() {
                         self.set_progress(&task.id, Progress::Waits);
                         self.write([queued(task)]);
                     }

@@ -58,10 +58,12 @@ fn half_done_step_keeps_its_queue_until_it_is_accepted() {
 }
 
 #[test]
-fn partial_result_passes_only_if_the_line_names_nodes() {
-    for (data_centers, passes) in [(vec![], false), (vec!["dc1".into()], true)] {
-        let (mut fleet, mut book) = (fleet_of(&["a"]), runbook(&TWO_STEPS, &[("a", 1)]));
-        book.lines[0].request.dc_filter = data_centers;
+fn only_a_repair_of_some_nodes_may_be_partial() {
+    for (needs, has_filter, passes) in
+        [(REPAIR, false, false), (REPAIR, true, true), (DISRUPTIVE, true, false)]
+    {
+        let (mut fleet, mut book) = (fleet_of(&["a"]), runbook(&[("own", needs); 2], &[("a", 1)]));
+        book.lines[0].request.dc_filter.extend(has_filter.then(|| "dc1".into()));
         let (_, steps) = start_runbook(&mut fleet, &admin(), book);
         advance(&mut fleet, START);
         end_run(&mut fleet, &steps[0], JobReport { is_partial: true, ..DONE });
@@ -70,11 +72,14 @@ fn partial_result_passes_only_if_the_line_names_nodes() {
 }
 
 #[test]
-fn skip_needs_the_rights_for_all_clusters() {
-    let (fleet, id, steps) = after_first_step(HALF_DONE);
+fn skip_and_cancel_need_the_rights_for_all_clusters() {
+    let (mut fleet, id, steps) = after_first_step(HALF_DONE);
     let of_a = Token { labels: [("team".into(), "a".into())].into(), ..token("ann", Role::Admin) };
     assert_eq!(fleet.skip_steps(&of_a, &id, &steps[..1]).unwrap_err().code, "cluster-not-allowed");
     assert!(fleet.continue_task(&of_a, &fleet.tasks[&steps[0]], Default::default()).is_ok());
+    let cancel = (quorate_fleet::Halt::Cancel, String::new());
+    commit(&mut fleet, START, |fleet| fleet.halt(&of_a, &fleet.tasks[&steps[0]], cancel).unwrap());
+    assert_eq!((advance(&mut fleet, START).len(), fleet.open_steps(&id).len()), (0, 4));
 }
 
 #[test]
@@ -97,7 +102,7 @@ fn runbook_cannot_go_on_after_lost_records() {
         commit(&mut fleet, START + 2, |fleet| Vec::from_iter(fleet.accept_restore()));
         let reopen = ContinueOptions { reopen: true, ..Default::default() };
         for refusal in [
-            fleet.continue_runbook(&admin(), &id).unwrap_err(),
+            fleet.continue_runbook(&admin(), &id, &[]).unwrap_err(),
             fleet.skip_steps(&admin(), &id, &["a".into()]).unwrap_err(),
             fleet.continue_task(&admin(), &fleet.tasks[&steps[1]], reopen).unwrap_err(),
         ] {
@@ -111,12 +116,20 @@ fn runbook_cannot_go_on_after_lost_records() {
 #[test]
 fn waiting_steps_leave_room_for_repairs() {
     let names = ["a", "b", "c", "d"];
-    let (mut fleet, limits) = (fleet_of(&names), Limits { max_running: 4, ..LIMITS });
-    let mut book = runbook(&[("wait", LIGHT)], &names.map(|name| (name, 1)));
+    let (mut fleet, limits) = (fleet_of(&names), Limits { max_running: 3, ..LIMITS });
+    let mut book =
+        runbook(&[("wait", Needs { only_reads: true, ..LIGHT })], &names.map(|name| (name, 1)));
     book.parallel = 4;
     start_runbook(&mut fleet, &admin(), book);
     assert_eq!(commit(&mut fleet, START, |fleet| fleet.advance_queues(START, &limits)).len(), 3);
     let repair = submit_repair(&mut fleet);
     commit(&mut fleet, START, |fleet| fleet.advance_queues(START, &limits));
     assert_eq!(fleet.tasks[&repair].phase, Phase::Running);
+}
+
+#[test]
+fn stopped_job_continues_only_by_its_name() {
+    let (fleet, id, steps) = after_first_step(JobReport { result: TaskResult::Stopped, ..DONE });
+    let count = |jobs| fleet.continue_runbook(&admin(), &id, jobs).unwrap().len();
+    assert_eq!((count(&[]), count(&steps[..1])), (0, 1));
 }

@@ -94,7 +94,10 @@ fn hold_notice(
     let (job, name, number) = (path(&["jobs", &step.job]), &cluster.name, index + 1);
     let line = runbook.lines.get(index).map_or("", String::as_str);
     let again = format!("Step {number} continues on {name}: `{line}`. The later steps follow.");
-    let accept = format!("Step {number} stays as it is on {name}, and the later steps begin.");
+    let accept = format!(
+        "Step {number} stays as it is on {name}, even if it is half done. The later steps and the \
+         scheduled repairs then begin, so the cluster must be sound."
+    );
     let leave = format!("No further step runs on {name}. The other clusters go on.");
     let content = html! {
         p {

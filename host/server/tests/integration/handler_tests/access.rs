@@ -78,6 +78,14 @@ const RULES: &[(&str, Allowed, u16)] = &[
     ("POST tasks/{task}/instructions", OperatorsInScope, 200),
     ("POST tasks/{task}/continue", OperatorsInScope, 202),
     ("POST tasks/{task}/approve", OperatorsInScope, 200),
+    ("GET tasks/{task}/preview", OperatorsInScope, 200),
+    ("GET runbooks", Viewers, 200),
+    ("POST runbooks", OperatorsInScope, 202),
+    ("POST runbook-checks", OperatorsInScope, 204),
+    ("GET runbooks/{runbook}", ViewersInScope, 200),
+    ("POST runbooks/{runbook}/continue", OperatorsInScope, 204),
+    ("POST runbooks/{runbook}/approve", OperatorsInScope, 204),
+    ("POST runbooks/{runbook}/cancel", OperatorsInScope, 204),
     ("POST tasks/{task}/front", OperatorsInScope, 200),
     // The task has no findings.
     ("DELETE tasks/{task}/alarm", OperatorsInScope, 409),
@@ -267,6 +275,10 @@ impl Objects {
             "PUT clusters/{cluster}/suspension" => json!({ "reason": "a", "duration": "1h" }),
             "PUT clusters/{cluster}/waivers/{kind}" => json!({ "reason": "a" }),
             "POST tasks" => json!({ "cluster": "idle", "request": command("status") }),
+            "POST runbooks" | "POST runbook-checks" => {
+                json!({ "name": new_name, "steps": [command("status")], "groups": [["idle"]] })
+            }
+            "POST runbooks/{runbook}/approve" => json!({ "steps": {} }),
             "POST tasks/{task}/instructions" => json!({ "instruction": "cancel" }),
             "PUT schedules/{schedule}" => yearly("idle", command("status")),
             "POST findings/{finding}/decision" => json!({ "decision": "decline" }),
@@ -317,6 +329,13 @@ impl Objects {
             _ if route.ends_with("/suspension") => {
                 admin.suspend("spare", "test");
                 return Some("spare".into());
+            }
+            _ if route.contains("{runbook}") => {
+                let started = admin.send("POST runbooks", &self.body("POST runbooks", name));
+                return Some(text(&started.expect(202).json()["id"]));
+            }
+            "GET tasks/{task}/preview" => {
+                return Some(author.submit("idle", json!({ "command": "status", "force": true })));
             }
             _ if route.starts_with("POST tasks/") => {
                 let request = json!({ "command": "status", "force": route.ends_with("/approve") });
