@@ -5,6 +5,7 @@ import asyncio
 import collections
 import contextlib
 import itertools
+import json
 import os
 import random
 import re
@@ -20,11 +21,11 @@ from tests.server.bench_history import SNAPSHOT_INTERVAL, add_past, journal_shap
 from tests.server.bench_load import EVENTS_PER_SECOND, open_loop, watchers
 from tests.server.mock_clusters import MockClusters
 from tests.server.mock_cql import MockCql
-from tests.support.homes import environment
+from tests.support.homes import environment, make_home
 from tests.support.network import enter_network_namespace
-from tests.support.processes import exit_on_sigterm
+from tests.support.processes import Process, exit_on_sigterm, run
 from tests.support.servers import Server
-from tests.support.waits import PATIENCE
+from tests.support.waits import PATIENCE, wait_for
 
 NODES = 6
 PROBE_INTERVAL = 15
@@ -34,6 +35,19 @@ SCHEDULES = 200
 # The clusters on which the real tasks run that are copied into the past.
 ORIGINALS = 5
 MB = 1e6
+
+RUNBOOK_CLUSTERS = 300
+RUNBOOK_PARALLEL = 3
+RUNBOOK = """\
+run --impact none --command true
+backup --label pre-5.0 --store file:///var/backups/cassandra
+upgrade --to 5.0.9 --install apt --config-script to-5.0.sh --canary-soak 2h --gate no-slowdown
+wait --for 1s
+upgrade --to 5.0.9 --storage-mode NONE --sstables --yes-through sstables
+repair
+"""
+# The positions of the lines that a mock node cannot run.
+REAL_LINES = (1, 2, 4, 5)
 
 # Paths, each with the seconds until its answer.
 Answers = list[tuple[str, float]]
@@ -95,12 +109,14 @@ class Bench:
             self.goals.append(is_met or self.args.no_goals)
         print(f"  {what}: {spread(samples, unit)}{verdict}")
 
-    def report_p99(self, mixed: list[Answers], floor: list[Answers], goal: float | None) -> None:
+    def report_p99(
+        self, mixed: list[Answers], floor: list[Answers], goal: float | None, ratio_goal: float | None = None
+    ) -> None:
         """Each sample of the eight routes has one of `/livez`, under the same load."""
         self.report("p99 of eight routes", [p99_ms(it) for it in mixed], "ms", goal)
         self.report("floor: p99 of /livez", [p99_ms(it) for it in floor], "ms")
         ratios = [p99_ms(own) / p99_ms(least) for own, least in zip(mixed, floor, strict=True)]
-        self.report("ratio to the floor", ratios, "times")
+        self.report("ratio to the floor", ratios, "times", ratio_goal)
         by_route = collections.defaultdict(list)
         for path, seconds in (answer for answers in mixed for answer in answers):
             by_route[re.sub(r"c\d{4}|(?<=tasks/)\w+", "*", path)].append((path, seconds))
@@ -109,9 +125,9 @@ class Bench:
             print(f"    {route}: median {median:.1f} ms, p99 {p99_ms(answers):.1f} ms")
 
     def add_clusters(self) -> None:
-        for cluster in self.mock.clusters:
+        for index, cluster in enumerate(self.mock.clusters):
             settings = self.mock.settings(cluster, self.server.home) | {"via": "cql", "cql-direct": True}
-            body = {"settings": settings | {"stable": "200ms"}}
+            body = {"settings": settings | {"stable": "200ms"}, "labels": {"batch": str(index // RUNBOOK_CLUSTERS)}}
             self.server.admin.request("PUT", f"clusters/{cluster.name}?check=false", body).expect(201)
         self.settle()
 
@@ -273,6 +289,55 @@ class Bench:
         self.report_p99(mixed, floor, p99_goal)
         self.report("peak RSS of the server so far", [self.rss_mb("VmHWM")], "MB")
 
+    def runbook_round(self, file: Path) -> tuple[float, int, Answers, Answers]:
+        """Starts the runbook, follows it for a while, and cancels it. Returns the seconds of the start,
+        the number of steps that have passed, and the answers of the API and of `/livez` meanwhile."""
+        admin, first, seconds = self.server.admin, self.names[0], self.args.seconds
+        env = environment(make_home(file.parent / "operator"))
+        env |= {"QUORATE_SERVER": admin.url, "QUORATE_TOKEN": str(admin.token)}
+        verb = [self.server.quorate, "runbook"]
+        flags = f"-c {first} -c batch=0 --parallel {RUNBOOK_PARALLEL} --detach --output json".split()
+        # No step begins before those are skipped that would fail.
+        admin.request("PUT", f"clusters/{first}/suspension", {"reason": "benchmark", "duration": "1h"}).expect(200)
+        began = time.monotonic()
+        printed = run(*verb, "start", file, *flags, env=env)
+        start_seconds, started = time.monotonic() - began, json.loads(printed)["runbook"]
+        assert len(started["clusters"]) == min(len(self.names), RUNBOOK_CLUSTERS)
+        # Each cluster takes more than a second. Those out of reach keep all their steps in the queues.
+        reached = started["clusters"][: RUNBOOK_PARALLEL * int(seconds + 2)]
+        skips = [f"--skip={cluster['steps'][line]['job']}" for cluster in reached for line in REAL_LINES]
+        path, sources = f"runbooks/{started['id']}", itertools.cycle([self.next_path, lambda: "/livez"])
+        with Process(file.with_suffix(".log")) as follower:
+            follower.spawn([*verb, "continue", started["id"], *skips], env)
+            follower.wait_for_log("runs on the server")
+            admin.request("DELETE", f"clusters/{first}/suspension").expect(204)
+            follower.wait_for_log(f"{first} step 4/6 .*: passed")
+            answers = asyncio.run(open_loop(admin, lambda: next(sources)(), RATE, seconds))
+            after = admin.get(path)
+            assert after["state"] == "running" and follower.is_running(), f"it ended early:\n{follower.log()[-2000:]}"
+        admin.request("POST", f"{path}/cancel", {}).expect(204)
+        wait_for("the last steps", lambda: not admin.get("tasks?limit=1&state=queued&state=running")["items"])
+        passed = sum(step["state"] == "passed" for cluster in after["clusters"] for step in cluster["steps"])
+        return start_seconds, passed, answers[::2], answers[1::2]
+
+    def runbook(self) -> None:
+        """Six lines on up to 300 clusters, three at a time. The start checks all lines on all clusters.
+        Only `run` and `wait` then run: backup, upgrade and repair are skipped in the first clusters."""
+        self.ensure_tasks()
+        file = self.server.home.parent / "to-5.0.runbook"
+        file.write_text(RUNBOOK)
+        file.with_suffix(".sh").write_text("#!/bin/sh\n")
+        admin, samples = self.server.admin, range(min(3, self.args.samples))
+        # A stall of the whole server also delays `/livez`, so the ratio alone would hide it.
+        before = [asyncio.run(open_loop(admin, self.next_path, RATE / 2, self.args.seconds)) for _ in samples]
+        rounds = [self.runbook_round(file) for _ in samples]
+        starts, passed, mixed, floor = map(list, zip(*rounds, strict=True))
+        self.report("`runbook start --detach`", starts, "s", 10)
+        self.report("passed by the end of a sample", passed, "steps")
+        self.report("floor: p99 of eight routes without a runbook", [p99_ms(it) for it in before], "ms")
+        print(f"  meanwhile a client follows it; {RATE // 2} GETs a second, and one of /livez after each")
+        self.report_p99(mixed, floor, goal=None, ratio_goal=2)
+
     def memory(self) -> None:
         """Steady GETs, watchers that reconnect every 10 s, and one small job after another."""
         self.ensure_tasks()
@@ -313,7 +378,8 @@ class Bench:
 
 
 PARTS: dict[str, Callable[[Bench], None]] = {
-    it.__name__: it for it in (Bench.idle, Bench.start, Bench.api, Bench.schedules, Bench.quorum, Bench.memory)
+    it.__name__: it
+    for it in (Bench.idle, Bench.start, Bench.api, Bench.schedules, Bench.quorum, Bench.memory, Bench.runbook)
 }
 
 
@@ -324,7 +390,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--past-jobs", type=int, default=100_000, help="added by `start`; later parts have them too")
     parser.add_argument("--minutes", type=float, default=60, help="the length of `memory`")
     parser.add_argument("--samples", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=10, help="the length of a sample of `api`")
+    parser.add_argument("--seconds", type=float, default=10, help="the length of a sample of `api` and `runbook`")
     parser.add_argument("--only", choices=PARTS, action="append", help="may be repeated")
     parser.add_argument("--no-goals", action="store_true", help="do not fail for a missed goal, as with a debug binary")
     args = parser.parse_args()

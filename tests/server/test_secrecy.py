@@ -20,7 +20,8 @@ def read_everything(admin: Client, names: dict[str, str]) -> None:
             words = "&".join(f"{key}={value}" for key, value in query.items() if key in known)
             # The cluster has no store.
             status = 409 if route.endswith("{cluster}/backups") else 200
-            admin.request("GET", f"{route.format(**names)}?{words}").expect(status)
+            task = names["unapproved" if route.endswith("/preview") else "task"]
+            admin.request("GET", f"{route.format_map(names | {'task': task})}?{words}").expect(status)
     admin.request("POST", f"clusters/{names['cluster']}/plan?verbose=true", {"command": "status"}).expect(200)
 
 
@@ -74,6 +75,11 @@ def test_no_secret_leaves_its_file(ground: Ground) -> None:
         template = {"provider": "cql", "cql-username": "ops", "cql-password-from": "file:cql"}
         admin.request("PUT", "templates/small", {"settings": template}).expect(201)
         names |= {"template": "small", "token": "admin"}
+        runbook = {"name": "book", "steps": [{"command": "status"}], "groups": [["test"]]}
+        started = admin.request("POST", "runbooks", runbook).expect(202).json
+        admin.wait_for_task(started["clusters"][0]["steps"][0]["job"])
+        names["runbook"] = started["id"]
+        names["unapproved"] = admin.create_token("ann", "operator").submit("test", "status", force=True)
         names["finding"] = wait_for("a finding", lambda: admin.items("findings"))[0]["id"]
         read_everything(admin, names)
         # The node refuses the CQL password, so that errors about it are written.
