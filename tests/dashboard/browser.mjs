@@ -96,6 +96,12 @@ export function see(page, selector, text) {
   return page.locator(selector, { hasText: text }).first().waitFor();
 }
 
+/** Presses a button, and then the one in its dialog. */
+export async function confirm(page, label) {
+  await page.getByRole("button", { name: `${label}…` }).click();
+  await page.getByRole("dialog").getByRole("button", { name: label }).click();
+}
+
 /** Returns the serious and critical violations that axe-core finds on a page. */
 export async function violations(page) {
   if (await page.evaluate(() => !window.axe)) await page.evaluate(readFileSync(require.resolve("axe-core/axe.min.js"), "utf8"));
@@ -106,4 +112,16 @@ export async function violations(page) {
     const found = await window.axe.run({ rules, resultTypes: ["violations"] });
     return found.violations.map(({ id, nodes }) => `${location.href}: ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
   });
+}
+
+/** The windows in which every page is checked: a light desktop, and a dark phone. */
+export const LOOKS = [
+  { colorScheme: "light", viewport: { width: 1280, height: 800 } },
+  { colorScheme: "dark", viewport: { width: 360, height: 800 } },
+];
+
+/** Returns a page's violations, and a further line if it is wider than its window. */
+export async function flaws(page) {
+  const isTooWide = await page.evaluate(() => document.documentElement.scrollWidth > innerWidth);
+  return [...(await violations(page)), ...(isTooWide ? [`${page.url()} is too wide`] : [])];
 }

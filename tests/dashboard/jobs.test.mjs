@@ -1,6 +1,6 @@
 // Running and controlling jobs.
 import assert from "node:assert/strict";
-import { api, createToken, logIn, newPage, see, server, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
+import { api, confirm, createToken, flaws, logIn, LOOKS, newPage, see, server, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
 
 /** Presses Tab until a matching element has the focus. Never uses the mouse. */
 async function tabTo(page, selector, text) {
@@ -19,11 +19,6 @@ async function activate(page, selector, text) {
 }
 
 const taskOf = (page) => new URL(page.url()).pathname.split("/").pop();
-
-async function confirm(page, label) {
-  await page.getByRole("button", { name: `${label}…` }).click();
-  await page.getByRole("dialog").getByRole("button", { name: label }).click();
-}
 
 export async function restartByKeyboardSurvivesServerDeath() {
   const page = await newPage();
@@ -174,7 +169,8 @@ export async function secondOperatorApproves() {
   const own = await logIn(`/jobs/${id}`, first);
   await see(own, "#state", "needs approval");
   assert.ok(await own.getByRole("button", { name: "Approve…" }).isDisabled());
-  const other = await logIn("/queues", second);
+  const [queues, other] = [await logIn("/queues", second), await logIn("/queues", second)];
+  await other.locator(`#task-${id}`).getByRole("link", { name: "Review" }).click();
   await other.getByRole("button", { name: "Approve…" }).click();
   await api("POST", `tasks/${id}/instructions`, { instruction: "stop" }, first);
   await api("POST", `tasks/${id}/continue`, { allow_long_down: true }, first);
@@ -182,7 +178,30 @@ export async function secondOperatorApproves() {
   assert.equal(await other.locator(".dialog:popover-open").count(), 0);
   await confirm(other, "Approve");
   await see(own, "#state", "done");
-  await see(other, "main", "All queues are empty");
+  await see(queues, "main", "All queues are empty");
+}
+
+export async function approverSeesTheOutageBeforeApproving() {
+  const body = { cluster: "lab", request: { command: "restart", strategy: "all", force: true }, reason: "new kernel" };
+  const [{ id }] = (await api("POST", "tasks", body, await createToken("hasty", "operator"))).tasks;
+  const addresses = (await api("GET", "clusters/lab")).nodes.map((node) => node.address);
+  try {
+    for (const look of LOOKS) {
+      const page = await logIn(`/jobs/${id}`, settings.token, look);
+      await see(page, "#reason", "new kernel");
+      const expectFacts = async (selector) => {
+        const facts = [/health: 3 of 3 nodes up/i, /targets: 3 nodes: .*up to 3 at a time/i, "the whole cluster may be down"];
+        for (const fact of [...facts, ...addresses]) await see(page, selector, fact);
+        assert.deepEqual(await flaws(page), []);
+      };
+      await expectFacts("#preview");
+      await page.getByRole("button", { name: "Approve…" }).click();
+      await see(page, ".dialog:popover-open", /hasty asks to run.*--force.*reason: new kernel/i);
+      await expectFacts(".dialog:popover-open");
+    }
+  } finally {
+    await api("POST", `tasks/${id}/instructions`, { instruction: "cancel" });
+  }
 }
 
 export async function productionNeedsItsNameAndRunsOnce() {

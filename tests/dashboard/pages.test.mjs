@@ -1,6 +1,6 @@
 // The pages of the fleet, a cluster, schedules and tokens.
 import assert from "node:assert/strict";
-import { api, createToken, logIn, see, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
+import { api, createToken, flaws, logIn, LOOKS, see, settings, submit, violations, waitFor, waitForTask } from "./browser.mjs";
 
 function expectRows(page, names) {
   const rows = () => page.locator("#clusters tbody b a").allTextContents();
@@ -182,17 +182,16 @@ export async function everyPageIsAccessibleAndFitsAPhone() {
   const paths = ["/", "/clusters/shop", "/jobs", `/jobs/${task}`, "/queues", "/schedules", "/schedules/daily", "/findings", "/audit"];
   paths.push("/tokens", "/run", "/jobs/missing", "/login", "/run?cluster=shop&command=repair");
   const found = [];
-  const check = async (colorScheme, width) => {
-    const page = await logIn("/", settings.token, { colorScheme, viewport: { width, height: 800 } });
+  const check = async (look) => {
+    const page = await logIn("/", settings.token, look);
     for (const path of [...paths, "the plan"]) {
       if (path.startsWith("/")) await page.goto(path);
       else await page.click("#show-plan").then(() => page.locator("#run").waitFor());
-      found.push(...(await violations(page)));
-      if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) found.push(`${path} is too wide`);
+      found.push(...(await flaws(page)));
     }
     return page;
   };
-  const [page] = await Promise.all([check("light", 1280), check("dark", 360)]).finally(() => api("DELETE", "clusters/bank/suspension"));
+  const [page] = await Promise.all(LOOKS.map(check)).finally(() => api("DELETE", "clusters/bank/suspension"));
   assert.deepEqual(found, []);
   const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const light = await background();
