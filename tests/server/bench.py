@@ -303,7 +303,7 @@ class Bench:
         printed = run(*verb, "start", file, *flags, env=env)
         start_seconds, started = time.monotonic() - began, json.loads(printed)["runbook"]
         assert len(started["clusters"]) == min(len(self.names), RUNBOOK_CLUSTERS)
-        # Each cluster takes more than a second. Those out of reach keep all their steps in the queues.
+        # A cluster takes more than a second. Those out of reach keep all their steps.
         reached = started["clusters"][: RUNBOOK_PARALLEL * int(seconds + 2)]
         skips = [f"--skip={cluster['steps'][line]['job']}" for cluster in reached for line in REAL_LINES]
         path, sources = f"runbooks/{started['id']}", itertools.cycle([self.next_path, lambda: "/livez"])
