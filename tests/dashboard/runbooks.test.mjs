@@ -29,12 +29,12 @@ export async function heldRunbookIsContinuedAndSkipped() {
   await withRunbook(runbook, settings.token, async (id) => {
     const page = await logIn("/");
     await page.getByRole("link", { name: "Runbooks" }).click();
-    await see(page, `#runbook-${id}`, /^held.*to-5\.0.*by admin.*1 stopped.*5 waits/);
+    await see(page, `#runbook-${id}`, /^held.*to-5\.0.*by admin.*1 stopped.*5 waiting/);
     await page.getByRole("link", { name: "to-5.0" }).click();
     await see(page, "#notices", /Held by lab.*Step 1 has stopped.*There is no way back after this/);
     await see(page, ".heading", "Reason: end of support");
     await see(page, "#cluster-shop", "waits for group 1");
-    await expectGrid(page, "lab, 1, stopped, waits", "shop, 2, waits, waits", "bank, 2, waits, waits");
+    await expectGrid(page, "lab, 1, stopped, waiting", "shop, 2, waiting, waiting", "bank, 2, waiting, waiting");
     assert.deepEqual(await page.locator("#grid th").allTextContents(), ["Cluster", "Group", "1 wait", "2 flush"]);
 
     const viewer = await logIn(`/runbooks/${id}`, await createToken("runbook-reader", "viewer"));
@@ -43,7 +43,7 @@ export async function heldRunbookIsContinuedAndSkipped() {
 
     await confirm(page, "Continue");
     await see(page, "#notices", "Held by shop");
-    await expectGrid(page, "lab, 1, passed, passed", "shop, 2, stopped, waits", "bank, 2, waits, waits");
+    await expectGrid(page, "lab, 1, passed, passed", "shop, 2, stopped, waiting", "bank, 2, waiting, waiting");
     await confirm(page, "Skip the step");
     await see(page, "#notices", "Held by bank");
     await confirm(page, "Skip the cluster");

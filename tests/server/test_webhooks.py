@@ -76,13 +76,13 @@ def test_each_team_gets_its_own_events_and_their_ends(ground: Ground) -> None:
         add_idle_cluster(server.admin, "gone", team="b")
         wait_for("one team's event while the other is down", lambda: late.posts and accepted(prompt))
         relabelled = {"settings": {"seed-host": NO_NODE}, "labels": {"team": "b"}}
-        server.admin.request("PUT", "clusters/moved?check=false", relabelled).expect(200)
+        server.admin.request("PUT", "clusters/moved?check=false", relabelled, {"If-Match": "*"}).expect(200)
         server.kill()
         late.status = 200
         server.start()
         server.admin.request("DELETE", "clusters/moved/suspension").expect(204)
         suspend(server.admin, "moved")
-        server.admin.request("DELETE", "clusters/gone").expect(204)
+        server.admin.request("DELETE", "clusters/gone", headers={"If-Match": "*"}).expect(204)
         add_idle_cluster(server.admin, "last", team="a")
         wait_for("all events", lambda: len(accepted(late)) >= 3 and len(accepted(prompt)) >= 3)
         assert accepted(late) == ["moved suspended", "moved suspension-ended", "last suspended"]

@@ -10,6 +10,7 @@ mod demo;
 mod label_schedules;
 mod partial_results;
 mod ring_changes;
+mod runbook_queue;
 mod secret_arguments;
 mod task_control;
 

@@ -166,11 +166,17 @@ fn runbook_text(runbook: &Runbook, is_local: bool) -> String {
         let place = format!("step {} on {}", index + 1, cluster.name);
         format!("warning: {place} was left unfinished or in doubt; see `quorate show {}`", step.job)
     }));
+    lines.extend(queue_warnings(runbook));
     lines.extend(approval_line(runbook));
     if runbook.state == INTERRUPTED {
         lines.push(format!("no process runs it; go on with `quorate runbook continue {id}`"));
     }
     lines.join("\n")
+}
+
+fn queue_warnings(runbook: &Runbook) -> impl Iterator<Item = String> {
+    let texts = runbook.steps().filter_map(|(cluster, _, step)| step.queue_warning(&cluster.name));
+    texts.map(|text| format!("warning: {text}"))
 }
 
 /// Says that steps need an approval, if some do.
@@ -220,6 +226,7 @@ pub(crate) fn print_cancelled(runbook: &Runbook) {
             ),
         });
     }
+    queue_warnings(runbook).for_each(|line| print_text(&line));
 }
 
 /// Returns the exit code for a runbook that has ended, or cannot go on by itself.

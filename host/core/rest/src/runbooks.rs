@@ -112,6 +112,8 @@ pub struct RunbookStep {
     /// Later steps wait for it.
     pub is_open: bool,
     pub has_job: bool,
+    /// It has ended halfway, so its cluster's disruptive tasks wait, also after the runbook's end.
+    pub holds_queue: bool,
     /// Why it waits or could not begin; only for a cluster's first open step, and for ended ones.
     pub reason: Option<Reason>,
     pub approval: Option<Approval>,
@@ -132,6 +134,17 @@ impl RunbookStep {
         self.is_open && goes_on_with_runbook(self.result(), self.has_job)
     }
 
+    /// Says that it keeps a cluster's other work waiting, if its runbook no longer shows that.
+    pub fn queue_warning(&self, cluster: &str) -> Option<String> {
+        let job = &self.job;
+        (self.holds_queue && !self.is_open).then(|| {
+            format!(
+                "job {job} has ended halfway, so the repairs and other disruptive jobs of \
+                 {cluster} wait; once the cluster is sound, run `quorate cancel {job}`"
+            )
+        })
+    }
+
     /// Says why it holds its runbook.
     pub fn hold_text(&self) -> String {
         let why = self.reason.as_ref().map(|reason| format!(": {}", reason.text));
@@ -150,12 +163,14 @@ impl RunbookStep {
 
 impl RunbookCluster {
     /// Returns the position and the state of the step that tells the most: the first that is open
-    /// or at work, or else the first that was cancelled, or else the last.
+    /// or at work, or else the first that has neither passed nor was skipped, or else the last.
     pub fn current_step(&self) -> Option<(usize, &RunbookStep)> {
         let mut steps = self.steps.iter().enumerate();
         let open = steps.clone().find(|(_, step)| step.is_open || step.state == "running");
-        open.or_else(|| steps.clone().find(|(_, step)| step.state == "cancelled"))
-            .or_else(|| steps.next_back())
+        open.or_else(|| {
+            steps.clone().find(|(_, step)| !["passed", "skipped"].contains(&&*step.state))
+        })
+        .or_else(|| steps.next_back())
     }
 }
 

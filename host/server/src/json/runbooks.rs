@@ -30,6 +30,7 @@ fn step_json(task: &Task, verdict: Option<&Verdict<'_>>, now: u64) -> rest::Runb
         state: state.into(),
         is_open: task.open_step().is_some(),
         has_job: task.has_job,
+        holds_queue: task.phase == Phase::Blocked && task.holds_queue,
         reason,
         approval: approval_json(task),
     }

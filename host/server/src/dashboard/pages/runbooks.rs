@@ -44,7 +44,7 @@ fn step_badge(step: &RunbookStep) -> Badge {
         "failed" => Badge(Tone::Bad, "failed"),
         "done" if step.is_open => Badge(Tone::Warn, "not passed"),
         "done" => Badge(Tone::Ok, "done"),
-        _ => Badge(Tone::Idle, "waits"),
+        _ => Badge(Tone::Idle, "waiting"),
     }
 }
 
@@ -197,6 +197,11 @@ pub(super) async fn render_one(context: &PageContext, id: &str) -> Result<Page, 
             @if holding.len() > MAX_NOTICES {
                 @let more = counted(holding.len() - MAX_NOTICES, "more step");
                 (notice(Tone::Warn, html! { "It is also held by " (more) "." }))
+            }
+            @for (cluster, _, step) in runbook.steps() {
+                @if let Some(text) = step.queue_warning(&cluster.name) {
+                    (notice(Tone::Bad, sentence(&text)))
+                }
             }
             (approval_notice(&runbook))
         }
