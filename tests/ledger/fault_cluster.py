@@ -51,14 +51,14 @@ class FaultCluster(Cluster):
     """Nodes in one rack, so that each streams with several others. Their data directories are mount points."""
 
     def __init__(
-        self, installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = (), is_empty: bool = False
+        self, installation: Installation, size: int, seed: int, upgrades: tuple[str, ...], is_empty: bool, name: str
     ) -> None:
         self.dice = random.Random(seed)
         self.has_hints = False
         self.ballast = {key: random.randbytes(size) for key, size in BALLAST_SIZES.items()}
         self.tables = [] if is_empty else tables.all_tables(installation.version, has_logins=True)
         shape = Shape(size, version=installation.version, upgrades=upgrades, leaving_seconds=5, waits_for_peers=False)
-        super().__init__(installation, shape._replace(cql_login=True, own_reads=True, views=True), FLAGS)
+        super().__init__(installation, shape._replace(name=name, cql_login=True, own_reads=True, views=True), FLAGS)
 
     def node_settings(self, node: Node, bootstrap: bool) -> dict[str, object]:
         settings = super().node_settings(node, bootstrap) | SETTINGS

@@ -10,6 +10,7 @@ from install import Installation
 from node import Node
 from ring_commands import fresh_host
 from scenarios import say
+from shape import Shape
 
 from tests.ledger.console import Console
 from tests.ledger.fault_cluster import LOGIN, WRITE_TIMEOUT_SECONDS, FaultCluster, link_cut
@@ -98,10 +99,15 @@ class Testbed:
 
 @contextlib.contextmanager
 def new_testbed(
-    installation: Installation, size: int, seed: int, upgrades: tuple[str, ...] = (), is_empty: bool = False
+    installation: Installation,
+    size: int,
+    seed: int,
+    upgrades: tuple[str, ...] = (),
+    is_empty: bool = False,
+    name: str = Shape().name,
 ) -> Iterator[Testbed]:
     """Yields a new cluster, with some data unless it is to be empty. Its logs stay if a trial has failed."""
-    cluster = FaultCluster(installation, size, seed, upgrades, is_empty)
+    cluster = FaultCluster(installation, size, seed, upgrades, is_empty, name)
     say(f"{time.strftime('%H:%M:%S')} {size} nodes of {installation.version} in {cluster.directory}")
     with cluster:
         bed = Testbed(cluster, seed)
