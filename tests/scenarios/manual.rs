@@ -236,6 +236,30 @@ async fn configure() {
     reader.env.shutdown_unharmed().await;
 }
 
+/// `tests/ledger/test_runbook.py` runs the file to its end, on two real clusters.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn runbooks() {
+    let mut reader = Reader::with_prod(Reader::spec(V4_1_9)).await;
+    reader.prepare("quorate cluster set prod --label env=prod").await;
+    reader.replace("-c staging", "-c prod");
+    reader.script("to-5.0.sh", "sed -i 's/reads: 32/reads: 48/' $CONF_DIR/cassandra.yaml");
+    reader.env.install_program("java", "echo 'openjdk version \"11.0.22\" 2024-01-16' >&2");
+    let install = format!("-script {}", reader.env.sim.install_script().unwrap().display());
+    let mut file = page::first_block(&page::read("docs/how-to/runbooks.md"), "text").to_owned();
+    // A backup needs rclone, and the gate takes minutes to measure.
+    let changes = [("backup --label", "snapshot --tag"), ("5.0.9", "5.0.4"), (" apt", &install)];
+    for (shown, used) in
+        changes.into_iter().chain([("2h --gate no-slowdown", "1ms"), ("12h", "1ms")])
+    {
+        file = file.replace(shown, used);
+    }
+    reader.write("to-5.0.runbook", &file);
+    reader.follow("docs/how-to/runbooks.md").await;
+    reader.assert_printed("step 4 on prod has stopped");
+    assert_eq!(per_node(|node| reader.env.sim.version(node)), [V5_0_4; 3]);
+    reader.env.shutdown_unharmed().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn upgrade() {
     let mut reader = Reader::with_prod(Reader::spec(V4_1_9)).await;
