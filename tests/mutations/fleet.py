@@ -47,7 +47,7 @@ FLEET = [
     Mutation(
         "any-cancel-frees-the-queue",
         "a restart begins after a cancelled one that left a node down",
-        f"{SOURCES}/task.rs",
+        f"{SOURCES}/task_changes.rs",
         "TaskResult::Cancelled && self.phase != Phase::Running;",
         "TaskResult::Cancelled;",
         by="fleet/simulation",
