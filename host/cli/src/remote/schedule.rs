@@ -68,7 +68,10 @@ pub(super) fn run(
             let saved = client.get::<Schedule>(&path_of(&schedule.name))?;
             for member in members(&saved) {
                 if queued.tasks.iter().all(|task| task.cluster != member.cluster) {
-                    let why = member.alarm.as_deref().unwrap_or("it is not ready, or has one");
+                    let why = member
+                        .alarm
+                        .as_deref()
+                        .unwrap_or("the cluster is not ready, or a task already waits");
                     eprint_line(&format!("warning: no task for {}: {why}", member.cluster));
                 }
             }
