@@ -234,6 +234,18 @@ pub(crate) fn parse(tree: &clap::Command, words: &[OsString]) -> Result<ArgMatch
     }
 }
 
+/// Like [`parse`], for a command line inside another one or in a file, whose error is not printed.
+pub(crate) fn parse_inner(
+    tree: &clap::Command,
+    commands: &CommandCatalog,
+    words: &[OsString],
+) -> Result<ArgMatches, EngineError> {
+    parse(tree, words).map_err(|error| {
+        let text = help::usage_error(&error, &mut tree.clone(), &commands.manifests, words);
+        EngineError::usage(text.trim_start_matches("error: ").trim_end())
+    })
+}
+
 /// Builds the whole command line: the built-in verbs, the commands, and `plan` for each command.
 pub(crate) fn with_commands(
     own: clap::Command,

@@ -32,6 +32,7 @@ mod node_commands;
 #[cfg(test)]
 mod node_commands_tests;
 mod positional_flags;
+mod refusals;
 #[cfg(test)]
 mod released_tests;
 mod remote;

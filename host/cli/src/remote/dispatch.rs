@@ -17,6 +17,7 @@ use crate::{
     invoked_name::ProgramName,
     logging,
     node_commands::NODE_VERB,
+    refusals::usage_error,
     ui::stdout_stderr::eprint_line,
     verbs::{command::ask_for_cluster_name, par},
 };
@@ -110,7 +111,7 @@ pub(crate) async fn run(url: &str, words: Vec<OsString>) -> Result<u8, EngineErr
 }
 
 fn refuse_cluster_change(command: &Manifest) -> Result<(), EngineError> {
-    check_keeps_cluster(command).map_err(|why| EngineError::usage(why.message).hint(why.hint))
+    check_keeps_cluster(command).map_err(usage_error)
 }
 
 /// Refuses a deletion that the server would refuse, and then asks for the cluster's name.
@@ -170,11 +171,8 @@ fn parse_request(
     if first_word(&line) != NODE_VERB {
         commands.find(first_word(&line)).ok_or_else(no_command)?;
     }
-    let mut tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
-    let matches = command_line::parse(&tree, &line).map_err(|error| {
-        let text = help::usage_error(&error, &mut tree, &commands.manifests, &line);
-        EngineError::usage(text.trim_start_matches("error: ").trim_end())
-    })?;
+    let tree = with_commands(Cli::command(), ProgramName::Quorate, &commands);
+    let matches = command_line::parse_inner(&tree, &commands, &line)?;
     let call = CommandCall::from_matches(&commands, &matches)?.ok_or_else(no_command)?;
     if call.is_plan {
         return Err(EngineError::usage("a schedule cannot have --dry-run"));

@@ -4,9 +4,9 @@ use crate::{
     args::{Cli, OutputFormat},
     command_catalog::CommandCatalog,
     command_line::{self, CommandCall, first_word, with_commands},
-    help,
     invoked_name::ProgramName,
     node_commands::NODE_VERB,
+    refusals::usage_error,
     shell::{
         script,
         tokens::{TokenKind, tokenize},
@@ -17,7 +17,7 @@ use clap::{Arg, Command, CommandFactory, parser::ValueSource};
 use quorate_contract::{Argument, ArgumentKind, Manifest};
 use quorate_engine::EngineError;
 use quorate_fleet::{
-    MAX_RUNBOOK_LINES, MAX_RUNBOOK_NAME_CHARS, Refusal, TaskRequest, check_runbook_line, takes_file,
+    MAX_RUNBOOK_LINES, MAX_RUNBOOK_NAME_CHARS, TaskRequest, check_runbook_line, takes_file,
 };
 use quorate_spec::FlagSpellings;
 use std::{ffi::OsString, path::Path};
@@ -42,10 +42,6 @@ pub(crate) struct FileLine<'a> {
 pub(crate) struct RunbookFile<'a> {
     pub(crate) name: String,
     pub(crate) lines: Vec<FileLine<'a>>,
-}
-
-pub(crate) fn usage_error(refusal: Refusal) -> EngineError {
-    EngineError::usage(refusal.message).hint(refusal.hint)
 }
 
 /// Returns an error at a line of the file. Its own place becomes part of its message.
@@ -113,10 +109,7 @@ fn parse_line<'a>(
     if name == par::NAME || name != NODE_VERB && commands.find(name).is_none() {
         return Err(no_command());
     }
-    let matches = command_line::parse(tree, &words).map_err(|error| {
-        let text = help::usage_error(&error, &mut tree.clone(), &commands.manifests, &words);
-        EngineError::usage(text.trim_start_matches("error: ").trim_end())
-    })?;
+    let matches = command_line::parse_inner(tree, commands, &words)?;
     let call = CommandCall::from_matches(commands, &matches)?.ok_or_else(no_command)?;
     let own = std::iter::successors(Some(&matches), |outer| Some(outer.subcommand()?.1)).last();
     let source = own.and_then(|own| own.value_source(CLUSTER_ID));

@@ -6,9 +6,10 @@ use crate::{
     control::signals::stop_requested,
     exit_code::{combined_exit_code, more_severe},
     hint_cluster,
+    refusals::{not_started_error, usage_error},
     remote::{listing::print_text, requests::open_and_hash},
     runbook::{
-        file::{FileLine, RunbookFile, at_line, split_path, usage_error},
+        file::{FileLine, RunbookFile, at_line, split_path},
         groups::{ClusterLabels, select_groups},
         local_progress,
         local_record::{self, Definition, RunbookRecord, StoredLine, lock_name},
@@ -150,8 +151,7 @@ async fn check_is_new(
         let (_, other) = local_progress::read(session, id).await?;
         let mut open = other.steps().filter(|(_, _, step)| step.is_open && other.name == name);
         if let Some((cluster, ..)) = open.find(|(cluster, ..)| clusters.contains(&cluster.name)) {
-            let refusal = already_started(id, &cluster.name);
-            return Err(EngineError::not_started(refusal.message).hint(refusal.hint));
+            return Err(not_started_error(already_started(id, &cluster.name)));
         }
     }
     Ok(())
@@ -287,13 +287,11 @@ async fn run_step(
     let has_consent = definition.confirm.contains(&cluster.name);
     let mut spec = step_spec(&session, request, (&cluster.name, has_consent))?;
     spec.job = Some(step.job.clone());
-    let changed =
-        |why: quorate_fleet::Refusal| EngineError::not_started(why.message).hint(why.hint);
     check_same_plugins(plugins, &session.components.installed_digests(&spec).await?)
-        .map_err(changed)?;
+        .map_err(not_started_error)?;
     for (path, digest) in files {
         if digest_of(path)? != *digest {
-            return Err(changed(changed_since_start(path)));
+            return Err(not_started_error(changed_since_start(path)));
         }
     }
     Ok(session.launch(spec).await?.jobs)
